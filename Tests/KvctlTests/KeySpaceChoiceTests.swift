@@ -127,6 +127,9 @@ import Testing
                 try target.expect("etcdctl put own v", "OK\n")
                 let mirror = "kvctl mirror --from \(source.endpoints) --once"
                 try target.expect("\(mirror); \(mirror) --prune; kvctl ls", "k\nown\n")
+                try source.expect(
+                    "kvctl mirror --to \(target.endpoints) --once --prune", "", status: 2,
+                    errors: "add --api 3")
             }
         }
     }

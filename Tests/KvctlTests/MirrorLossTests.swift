@@ -86,6 +86,44 @@ import Testing
         #expect(try kvctl.run("kvctl get /a/own \(there)").output == "2\n")
     }
 
+    @Test func theScopesOwnNodeIsCopied() throws {
+        let target = try KvdCluster(size: 1).started()
+        let there = "-e \(Self.url(target))"
+        let mirror = "kvctl mirror --from \(kvctl.endpoints) \(there) --directory /d --hidden /_k"
+        try kvctl.expect(
+            "kvctl set /_k 1; kvctl mkdir /d --ttl 900; \(mirror) --check", "- /d\n- /_k\n",
+            status: 1)
+        try kvctl.expect("\(mirror) --once && \(mirror) --check && kvctl get /_k \(there)", "1\n")
+        try kvctl.expect("kvctl rm /_k; \(mirror) --once --prune", "", errors: "1 removed")
+    }
+
+    @Test func aKeyReplacesADirectory() throws {
+        let target = try KvdCluster(size: 1).started()
+        let there = "-e \(Self.url(target))"
+        try kvctl.expect(
+            "kvctl set /a 1; kvctl set /a/b 2 \(there); "
+                + "kvctl mirror --from \(kvctl.endpoints) \(there) --once --prune; "
+                + "kvctl get /a \(there)", "1\n")
+    }
+
+    /// The removal waits behind the new directories, and the hidden scope does not.
+    @Test func aLateRemovalTakesNoNewerHiddenKey() throws {
+        let target = try KvdCluster(size: 1).started()
+        _ = try kvctl.run("kvctl set /a/_h/k old")
+        let mirror = try follow("--from \(kvctl.endpoints) -e \(Self.url(target)) --hidden /a/_h")
+        defer { mirror.stop() }
+        mirror.send(SIGSTOP)
+        let client = try source.client(0)
+        for number in 0..<200 { _ = try client.request("PUT", "/v2/keys/d\(number)?dir=true") }
+        _ = try kvctl.run("kvctl rm -r /a; kvctl set /a/_h/k new; kvctl set /last new")
+        mirror.send(SIGCONT)
+        for key in ["last", "a/_h/k"] {
+            try waitUntil(key) {
+                try target.client(0).request("GET", "/v2/keys/\(key)").text.contains("new")
+            }
+        }
+    }
+
     @Test func aDirectoryThatCannotBeCopiedEndsTheMirror() throws {
         let target = try KvdCluster(size: 1).started()
         let there = "-e \(Self.url(target))"

@@ -1,3 +1,4 @@
+import ClientSupport
 import Foundation
 import KVClient
 import ProcessSupport
@@ -114,5 +115,25 @@ struct MirrorTests {
         try waitUntil("the directory is gone") {
             try !differences(kvctl, to).contains("load")
         }
+    }
+
+    @Test func aKeyThatExpiresOnTheTargetDuringACopyIsWritten() async throws {
+        let clusters = try (0..<2).map { _ in try KvdCluster(size: 1).started() }
+        let ends = try clusters.map {
+            try KVClient.patient(endpoints: ["http://127.0.0.1:\($0.clientPorts[0])"]).v3
+        }
+        let lease = try await ends[0].grantLease(ttl: .seconds(900)).id
+        try await ends[0].put("k", "v", lease: lease)
+        for isRevoked in [false, true] {
+            let pass = RevisionPass(
+                source: ends[0], target: ends[1], prefix: "", skipped: SkippedKeys())
+            try await pass.merge { key, wanted, there in
+                if isRevoked { try await ends[1].revokeLease(lease) }
+                _ = try await pass.put(key, try #require(wanted), over: there)
+            }
+            _ = try await pass.finishCopy()
+        }
+        #expect(try await ends[1].value(of: "k") == "v")
+        withExtendedLifetime(clusters) {}
     }
 }

@@ -55,11 +55,16 @@ extension Kvctl {
             let urls = ConnectionOptions.urls(from ?? to ?? "")
             var connection = connection
             // A source without v2 keys must not make --prune remove the target's v3 keys.
-            if !prune, hidden.isEmpty {
+            if !prune || to != nil, hidden.isEmpty {
                 let source = from.map { _ in KVClient.Configuration(endpoints: urls, tls: other.tls)
                 }
                 try await connection.chooseAPI(
                     for: .keys(directory ?? ""), in: source, isQuiet: true)
+                guard !prune || !connection.isV3 || self.connection.isAPIGiven else {
+                    throw CommandError.usage(
+                        "the source has only v3 keys. With --prune, add --api 3 to copy them, or "
+                            + "--api 2 to delete the target's keys.")
+                }
             }
             let own = try await MirrorEnds.client(like: connection.client())
             let remote = try await MirrorEnds.client(
@@ -122,10 +127,13 @@ extension Kvctl {
                         + "or for keys that both sides write.")
                 target = try await Etcd3Target(client)
             }
-            return MirrorScope.distinct([directory] + hidden).map { scope in
+            let scopes = MirrorScope.distinct([directory] + hidden)
+            let emptied = EmptiedScopes(scopes)
+            return scopes.map { scope in
                 MirrorEngine(name: scope.directory, prunes: prune) {
                     try await TreePass(
-                        $0, source: source, target: target, scope: scope, skipped: skipped)
+                        $0, source: source, target: target, scope: scope, skipped: skipped,
+                        emptied: emptied)
                 }
             }
         }

@@ -24,12 +24,20 @@ final class Etcd3Target: MirrorTarget {
     {
         try await call { () throws(V3ClientError) in
             var nodes: [ByteString: MirroredNode] = [:]
-            for try await page in v3.pages(of: .prefix(directory.asDirectory), size: 500) {
-                // The lease belongs to an earlier run. Its remaining time does not matter, because
-                // the key gets a new lease.
-                for kv in page.keyValues {
-                    nodes[kv.key] = MirroredNode(value: kv.value, ttl: kv.lease == nil ? nil : 0)
+            func add(_ keys: KVClient.V3.Keys) async throws(V3ClientError) {
+                for try await page in v3.pages(of: keys, size: 500) {
+                    // The lease belongs to an earlier run. Its remaining time does not matter,
+                    // because the key gets a new lease.
+                    for kv in page.keyValues {
+                        nodes[kv.key] = MirroredNode(
+                            value: kv.value, ttl: kv.lease == nil ? nil : 0)
+                    }
                 }
+            }
+            try await add(.prefix(directory.asDirectory))
+            do throws(V3ClientError) { try await add(.key(directory)) } catch {
+                // The user may have rights only below the directory.
+                guard error.status == .permissionDenied else { throw error }
             }
             return nodes
         }
@@ -46,6 +54,9 @@ final class Etcd3Target: MirrorTarget {
             _ = try await v3.delete(.key(key))
         }
         await replaceLease(of: key, by: nil)
+        guard isDirectory else { return }
+        let prefix = key.asDirectory
+        leases.withLock { $0 = $0.filter { !$0.key.starts(with: prefix) } }
     }
 
     func renew(_ key: ByteString, _ node: MirroredNode) async throws(MirrorError) {

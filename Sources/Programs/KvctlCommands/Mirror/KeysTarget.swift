@@ -12,7 +12,7 @@ struct KeysTarget: MirrorTarget {
         do throws(KVClientError) {
             let root = try await client.tree(directory.description, quorum: true).node
             return Dictionary(
-                root.descendants.map { (ByteString($0.key), MirroredNode($0)) },
+                ([root] + root.descendants).map { (ByteString($0.key), MirroredNode($0)) },
                 uniquingKeysWith: { $1 })
         } catch {
             guard error.code != .keyNotFound else { return [:] }

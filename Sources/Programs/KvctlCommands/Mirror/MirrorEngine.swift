@@ -60,6 +60,9 @@ struct MirrorEngine: Sendable {
         try await pass.merge { key, wanted, there in
             if let wanted {
                 count += 1
+                if let there, pass.obstructs(there, wanted), prunes || mirrored.contains(key) {
+                    try await pass.remove(key, there)
+                }
                 mirrored.record(key, exists: true)
                 if try await pass.put(key, wanted, over: there) { written += 1 }
             } else if let there, prunes || mirrored.contains(key) {
@@ -88,7 +91,7 @@ struct MirrorEngine: Sendable {
         guard v3?.status != .compacted else { return true }
         let failure =
             v3.map { MirrorError($0, hasWritten: true) }
-            ?? (error as? KVClientError).map(MirrorError.init)
+            ?? (error as? KVClientError).map(MirrorError.init) ?? error as? MirrorError
         guard case .unavailable? = failure else { return false }
         return hasCopied
     }

@@ -13,6 +13,8 @@ protocol MirrorPass: Sendable {
     func merge(
         _ body: (ByteString, _ wanted: Item?, _ there: Item?) async throws -> Void) async throws
     func areAlike(_ wanted: Item, _ there: Item) -> Bool
+    /// Whether the target's item must be removed before the wanted one can be written.
+    func obstructs(_ there: Item, _ wanted: Item) -> Bool
 
     /// Returns whether the key is written. That may wait until `finishCopy`, as may a removal.
     func put(_ key: ByteString, _ wanted: Item, over there: Item?) async throws -> Bool

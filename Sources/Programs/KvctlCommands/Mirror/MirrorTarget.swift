@@ -24,7 +24,7 @@ struct MirroredNode: Equatable, Sendable {
 protocol MirrorTarget: Sendable {
     /// Whether the target stores directories as nodes.
     var hasDirectories: Bool { get }
-    /// Everything below a directory, by key.
+    /// A node and everything below it, by key.
     func contents(of directory: ByteString) async throws(MirrorError) -> [ByteString: MirroredNode]
     func put(_ key: ByteString, _ node: MirroredNode) async throws(MirrorError)
     /// Removes a key, or a directory with its contents. A missing node is not an error.

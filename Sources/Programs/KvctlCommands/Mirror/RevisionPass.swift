@@ -35,13 +35,16 @@ final class RevisionPass: MirrorPass {
         wanted.value == there.value && wanted.lease == there.lease
     }
 
+    func obstructs(_ there: Item, _ wanted: Item) -> Bool { false }
+
     func put(_ key: ByteString, _ wanted: Item, over there: Item?) async throws -> Bool {
-        guard let there, areAlike(wanted, there) else {
-            try await add((key, wanted))
-            return true
+        if let there, areAlike(wanted, there) {
+            guard let lease = wanted.lease else { return false }
+            // The target's pages are of an earlier revision, so they can show an expired key.
+            guard try await leases.provide(lease), leases.hasGranted(lease) else { return false }
         }
-        if let lease = wanted.lease { _ = try await leases.provide(lease) }
-        return false
+        try await add((key, wanted))
+        return true
     }
 
     func remove(_ key: ByteString, _ there: Item) async throws { try await add((key, nil)) }

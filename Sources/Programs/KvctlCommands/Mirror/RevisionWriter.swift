@@ -61,6 +61,8 @@ final class MirroredLeases: Sendable {
     private let target: KVClient.V3
     /// When each lease is to be renewed.
     private let dueAt = Mutex<[KVClient.V3.LeaseID: ContinuousClock.Instant]>([:])
+    /// Those of them that the target did not have.
+    private let granted = Mutex<Set<KVClient.V3.LeaseID>>([])
 
     init(source: KVClient.V3, target: KVClient.V3) { (self.source, self.target) = (source, target) }
 
@@ -74,10 +76,13 @@ final class MirroredLeases: Sendable {
             guard error.status == .leaseNotFound else { throw error }
             let request = LeaseGrantRequest(ttl: lease.ttl.components.seconds, id: id.rawValue)
             let _: LeaseGrantResponse = try await target.write("lease/grant", request)
+            granted.withLock { _ = $0.insert(id) }
         }
         dueAt.withLock { $0[id] = .now + lease.ttl / 3 }
         return true
     }
+
+    func hasGranted(_ id: KVClient.V3.LeaseID) -> Bool { granted.withLock { $0.contains(id) } }
 
     /// Renews the leases that the source still has. Returns if one has ended on the target only.
     func keepAlive() async throws {
@@ -88,6 +93,7 @@ final class MirroredLeases: Sendable {
                 do throws(V3ClientError) {
                     let lease = try await source.lease(id)
                     if lease != nil { try await target.renewLease(id) }
+                    if lease == nil { granted.withLock { _ = $0.remove(id) } }
                     dueAt.withLock { $0[id] = lease.map { now + $0.ttl / 3 } }
                 } catch {
                     // After other errors the lease is still due.

@@ -21,6 +21,7 @@ final class TreePass: MirrorPass {
     private let target: any MirrorTarget
     private let scope: MirrorScope
     private let purpose: MirrorPurpose
+    private let emptied: EmptiedScopes
     private let writer: MirrorWriter
     private let sessions = MirroredSessions()
     private let pending = PendingChanges()
@@ -29,8 +30,10 @@ final class TreePass: MirrorPass {
 
     init(
         _ purpose: MirrorPurpose, source: KVClient, target: any MirrorTarget, scope: MirrorScope,
-        skipped: SkippedKeys
+        skipped: SkippedKeys, emptied: EmptiedScopes
     ) async throws {
+        self.emptied = emptied
+        emptied.take(scope)
         (self.purpose, self.source, self.target, self.scope) = (purpose, source, target, scope)
         writer = MirrorWriter(target: target, skipped: skipped, sessions: sessions)
         guard purpose == .following else {
@@ -74,7 +77,13 @@ final class TreePass: MirrorPass {
             ? try await source.tree(scope.directory, quorum: true)
             : try await patientTree(scope.directory)
         copy.withLock { $0.index = tree.storeIndex }
-        let (wanted, there) = (nodes(below: tree.node), try await targetContents())
+        var (wanted, there) = (nodes(from: tree.node), try await targetContents())
+        // The scope's own node counts only if it has a value or a TTL to copy, or is a key that the
+        // source has lost.
+        let own = ByteString(scope.directory)
+        if tree.node.isDirectory, tree.node.secondsToLive == nil { wanted[own] = nil }
+        let isLost = tree.node.modifiedIndex == 0 && there[own]?.value != nil
+        if wanted[own] == nil, !isLost { there[own] = nil }
         for key in Set(wanted.keys).union(there.keys).sorted() {
             try await body(key, wanted[key], there[key])
         }
@@ -83,6 +92,10 @@ final class TreePass: MirrorPass {
     /// Remaining times never match, so only the presence of a TTL counts.
     func areAlike(_ wanted: MirroredNode, _ there: MirroredNode) -> Bool {
         wanted.value == there.value && (wanted.ttl == nil) == (there.ttl == nil)
+    }
+
+    func obstructs(_ there: MirroredNode, _ wanted: MirroredNode) -> Bool {
+        there.value == nil && wanted.value != nil
     }
 
     func put(_ key: ByteString, _ wanted: MirroredNode, over there: MirroredNode?) -> Bool {
@@ -98,7 +111,10 @@ final class TreePass: MirrorPass {
     func finishCopy() async throws -> String {
         let copy = copy.withLock { exchange(&$0, with: Copy()) }
         // Removals come first: they are recursive, and a key may replace a removed directory.
-        for removal in copy.removals { try await writer.write([removal]) }
+        for removal in copy.removals {
+            try await writer.write([removal])
+            if removal.value.concernsDirectory { emptied.recordRemoval(of: removal.key) }
+        }
         try await put(copy.puts)
         pending.skip(through: copy.index)
         return "index \(copy.index)"
@@ -132,8 +148,10 @@ final class TreePass: MirrorPass {
         }
     }
 
-    private func nodes(below root: Node) -> [ByteString: MirroredNode] {
-        let nodes = root.descendants.filter { target.hasDirectories || !$0.isDirectory }
+    private func nodes(from root: Node) -> [ByteString: MirroredNode] {
+        let nodes = ([root] + root.descendants).filter { !$0.key.isEmpty }.filter {
+            target.hasDirectories || !$0.isDirectory
+        }
         return Dictionary(nodes.map { (ByteString($0.key), MirroredNode($0)) }) { $1 }
     }
 
@@ -162,7 +180,12 @@ final class TreePass: MirrorPass {
                 }
             }
             try await writer.write(batch)
-            for case (let key, .remove) in batch.changes { mirrored.record(key, exists: false) }
+            for case (let key, .remove(let isDirectory)) in batch.changes {
+                mirrored.record(key, exists: false)
+                guard isDirectory else { continue }
+                sessions.forget(below: key)
+                emptied.recordRemoval(of: key)
+            }
             for key in sessions.drainExpired() { try await copyAgain(key) }
         }
     }
@@ -180,7 +203,7 @@ final class TreePass: MirrorPass {
 
     /// Watches do not report TTL refreshes, so this polls each expiring key after half of its TTL.
     func keepAlive() async throws {
-        while true {
+        while !emptied.take(scope) {
             for key in sessions.due() {
                 guard let node = try? await source.get(key.description, quorum: true).node,
                     node.secondsToLive != nil
