@@ -3,6 +3,7 @@ import Foundation
 import KVClient
 import ProcessSupport
 import StorageIO
+import Synchronization
 import TestSupport
 import TestTraits
 import Testing
@@ -37,6 +38,29 @@ import Testing
         #expect(try color() == "green\n")
     }
 
+    @Test func slipsChangeNoKey() throws {
+        for line in ["updatedir /app/color --ttl 900", "rmdir /app/color"] {
+            try kvctl.expect("kvctl \(line)", "", status: 1, errors: "is a key")
+        }
+        try kvctl.expect(#"kvctl set /app/color $'\xe9'"#, "", status: 2, errors: "not UTF-8")
+        try kvctl.expect("kvctl undo '' --to 1 --prune -y", "", status: 2, errors: "is empty")
+        #expect(try color() == "green\n")
+    }
+
+    @Test func slipsChangeNoUser() throws {
+        try kvctl.expect("kvctl user add a:1; kvctl user add a:2", "", errors: "is replaced")
+        try kvctl.expect("echo 3 | kvctl user passwd b; kvctl user list | wc -l", "2\n")
+        try kvctl.expect("kvctl --api 3 user add a:1", "")
+        for line in ["add b:", "passwd a </dev/null"] {
+            try kvctl.expect("kvctl --api 3 user \(line)", "", status: 1, errors: "is empty")
+        }
+    }
+
+    @Test func aLockDoesNotWaitForADirectory() throws {
+        try kvctl.expect(
+            "kvctl lock a/b true; kvctl lock --no-wait a true", "", status: 1, errors: "directory")
+    }
+
     @Test func aBackupDoesNotReplaceAPipe() throws {
         let result = try kvctl.run("mkfifo pipe; kvctl backup pipe; echo $?; test -p pipe")
         #expect(result.output == "2\n" && result.status == 0)
@@ -49,15 +73,25 @@ import Testing
     private func withGateway(
         sending bodies: [[UInt8]], after gate: String = "/", _ body: (String) throws -> Void
     ) throws {
+        let rest = Mutex(bodies[...])
+        try withServer(body) { _, socket in
+            _ = Socket.send(Array("HTTP/1.0 200 OK\r\n\r\n".utf8), to: socket)
+            try? waitUntil("\(gate) exists") { access(gate, F_OK) == 0 }
+            _ = Socket.send(rest.withLock { $0.popFirst() } ?? bodies.last ?? [], to: socket)
+        }
+    }
+
+    /// Runs `body` with the URL of a server that takes one request on each connection.
+    private func withServer(
+        _ body: (String) throws -> Void, answer: @escaping @Sendable (String, Int32) -> Void
+    ) throws {
         let listener = try Socket.listen()
         defer { shutdown(listener, Int32(SHUT_RDWR)) }
         Thread.detachNewThread {
-            var (rest, buffer) = (bodies[...], [UInt8](repeating: 0, count: 4096))
+            var buffer = [UInt8](repeating: 0, count: 4096)
             while case let socket = accept(listener, nil, nil), socket >= 0 {
-                _ = Foundation.read(socket, &buffer, buffer.count)
-                _ = Socket.send(Array("HTTP/1.0 200 OK\r\n\r\n".utf8), to: socket)
-                try? waitUntil("\(gate) exists") { access(gate, F_OK) == 0 }
-                _ = Socket.send(rest.popFirst() ?? bodies.last ?? [], to: socket)
+                let count = Foundation.read(socket, &buffer, buffer.count)
+                answer(String(decoding: buffer.prefix(max(count, 0)), as: UTF8.self), socket)
                 Socket.endOutput(socket)
                 while Foundation.read(socket, &buffer, buffer.count) > 0 {}
                 close(socket)
@@ -65,6 +99,29 @@ import Testing
             close(listener)
         }
         try body("http://127.0.0.1:\(Socket.port(of: listener))")
+    }
+
+    /// The member has only v3 data, and refuses its first range.
+    @Test(arguments: [("get k", "v\n", ""), ("watch -r k --api 3 --once", "", "no leader")])
+    func aRefusedProbeNarrowsNoCommand(line: String, output: String, errors: String) throws {
+        let isFirst = Atomic(true)
+        let pair = #"{"key":"aw==","value":"dg==","mod_revision":"5"}"#
+        try withServer { url in
+            try kvctl.expect(
+                "kvctl \(line) -e \(url)", output, status: errors.isEmpty ? 0 : 1, errors: errors)
+        } answer: { request, socket in
+            let text =
+                if request.contains("kv/range"), isFirst.exchange(false, ordering: .relaxed) {
+                    "503 Later\r\n\r\n" + #"{"code":14,"message":"etcdserver: no leader"}"#
+                } else if request.contains("kv/range") {
+                    "200 OK\r\n\r\n" + #"{"header":{"revision":"5"},"kvs":[\#(pair)]}"#
+                } else if request.contains("auth/enable") {
+                    "200 OK\r\n\r\n" + #"{"enabled":false}"#
+                } else {
+                    "404 Missing\r\n\r\n" + #"{"errorCode":100,"message":"Key not found"}"#
+                }
+            _ = Socket.send(Array("HTTP/1.0 \(text)".utf8), to: socket)
+        }
     }
 
     /// Returns a backup of a single member with another format version, and valid checksums.

@@ -78,7 +78,8 @@ import Testing
 
     @Test func theShellKeepsItsOptionsAndNoPasswords() throws {
         try kvctl.write(
-            "set /app/color green\nuser add root:secret\nget /ap\tc\t-u root:secret\nexit\n",
+            "set /app/color green\nuser add root:secret\n"
+                + "\u{1b}[1;5Dget /ap\tc\t-u root:secret\nexit\n",
             to: "typed")
         let result = try kvctl.run(
             "ETCDCTL_ENDPOINTS= script -qec 'kvctl -e \(kvctl.endpoints)' /dev/null <typed")

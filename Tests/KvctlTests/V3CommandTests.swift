@@ -75,4 +75,14 @@ import Testing
         try expect(
             "kvctl -u app:pw import --dry-run file", "", status: 1, errors: "permission denied")
     }
+
+    @Test func aUserWhoCannotReadRemovesADirectorysOwnKey() throws {
+        try expect(
+            """
+            kvctl set /web 1; kvctl set /web/a 1; kvctl set /db 1; kvctl set /db/a 1
+            kvctl user add root:pw; kvctl user add w:pw; kvctl role add w; kvctl user grant w w
+            kvctl role grant w --write '/web*' --write '/db/*'; kvctl auth enable
+            kvctl -u w:pw rm -r /web; kvctl -u w:pw rm -r /db; kvctl -u root:pw ls -r
+            """, "/db\n")
+    }
 }

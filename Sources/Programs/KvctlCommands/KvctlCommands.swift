@@ -30,10 +30,22 @@ package enum KvctlCommands {
             } else if Etcdctl3Tool.etcdutl.isSelected(byProgram: program) {
                 await Etcdctl3App(words, as: .etcdutl).run()
             } else {
-                await Kvctl.run(texts(of: words))
+                await runKvctl(words)
             }
         Console.finish()
         exit(code)
+    }
+
+    private static func runKvctl(_ words: [CommandWord]) async -> Int32 {
+        let texts = texts(of: words)
+        for (word, text) in zip(words, texts)
+        where text == word.text && !text.utf8.elementsEqual(word.bytes) {
+            Console.note(
+                "kvctl: an argument is not UTF-8. Give such a value on standard input, and name "
+                    + "such a key with etcdctl.")
+            return 2
+        }
+        return await Kvctl.run(texts)
     }
 
     /// Names and passwords keep their bytes.

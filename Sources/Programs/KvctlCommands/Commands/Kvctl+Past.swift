@@ -123,6 +123,10 @@ extension Kvctl {
         func validate() throws {
             guard to != nil || from != nil else { throw ValidationError("Give --to or --from.") }
             guard revive ?? 1 > 0 else { throw ValidationError("--revive must be at least 1.") }
+            // An unset variable in a script must not select the whole store.
+            guard !key.isEmpty || prefix else {
+                throw ValidationError("The key is empty. Use /, or in v3 --prefix, for all keys.")
+            }
         }
 
         func run() async throws {

@@ -87,7 +87,10 @@ extension Kvctl {
 
         func run() async throws {
             guard let new = try ConnectionOptions.credentials(arguments.name) else { return }
-            try await connection.users().createUser(new.user, password: new.password)
+            let client = try connection.users()
+            let exists = connection.isV3 ? false : (try? await client.user(new.user)) != nil
+            try await client.createUser(new.user, password: Password.nonEmpty(new.password))
+            if exists { Console.note("kvctl: the user existed, and its password is replaced") }
         }
     }
 
@@ -108,7 +111,10 @@ extension Kvctl {
 
         func run() async throws {
             let client = try connection.users()
-            try await client.setPassword(Password.askQuietly("New password: "), of: arguments.name)
+            let password = try Password.nonEmpty(Password.askQuietly("New password: "))
+            // v2 would create a misspelt user.
+            if !connection.isV3 { _ = try await client.user(arguments.name) }
+            try await client.setPassword(password, of: arguments.name)
         }
     }
 

@@ -135,7 +135,10 @@ extension Kvctl {
         @OptionGroup var ttl: TTLOption
 
         func run() async throws {
-            try await report { try await $0.updateDirectory($1, ttl: ttl.duration) }
+            try await report {
+                try await requireNoKey($1, $0)
+                return try await $0.updateDirectory($1, ttl: ttl.duration)
+            }
         }
     }
 
@@ -146,12 +149,21 @@ extension Kvctl {
         @OptionGroup var arguments: DirectoryArguments
 
         func run() async throws {
-            try await report { try await $0.deleteDirectory($1) }
+            try await report {
+                try await requireNoKey($1, $0)
+                return try await $0.deleteDirectory($1)
+            }
         }
     }
 }
 
 extension GroupedKeyCommand where Arguments == DirectoryArguments {
+    /// v2 applies a directory's change to a key too, which loses its value.
+    fileprivate func requireNoKey(_ path: String, _ client: KVClient) async throws {
+        guard (try? await client.get(path, quorum: true).node)?.isDirectory == false else { return }
+        throw CommandError("\(path) is a key, not a directory. Use refresh, set or rm.")
+    }
+
     /// Applies `change` to the directory and reports the result.
     fileprivate func report(
         _ change: (KVClient, String) async throws -> KeysResponse

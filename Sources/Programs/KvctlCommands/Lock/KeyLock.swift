@@ -34,6 +34,7 @@ struct KeyLock: Sendable {
                     if mayHold, let node = try? await refresh() {
                         return Holding(token: node.createdIndex, expires: expires)
                     }
+                    try await checkIsNoDirectory()
                     guard waits else { return nil }
                     try await waitForRemoval(after: refusal.index)
                 case .outcomeUnknown:
@@ -43,6 +44,14 @@ struct KeyLock: Sendable {
                 }
             }
         }
+    }
+
+    /// v2 cannot remove a directory on the condition that no contender has replaced it by its key.
+    private func checkIsNoDirectory() async throws {
+        guard (try? await client.get(key).node)?.isDirectory == true else { return }
+        throw CommandError(
+            "\(key) is the directory of other locks. Choose another name, or remove it with "
+                + "kvctl rmdir when they are no longer used.")
     }
 
     private func waitForRemoval(after index: UInt64) async throws {

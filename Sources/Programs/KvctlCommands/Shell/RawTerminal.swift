@@ -62,10 +62,13 @@ struct RawTerminal {
         case UInt8(ascii: "H"): return .home
         case UInt8(ascii: "F"): return .last
         case UInt8(ascii: "0")...UInt8(ascii: "9"):
-            // The escape sequence ends with a tilde, as in `3~` for delete.
-            var last = byte
-            while let next = nextByte(), next != UInt8(ascii: "~") { last = next }
-            guard last == byte else { return .other }
+            // Parameters end at a letter or a tilde, as in `3~` for delete or `1;5D` for Ctrl-Left.
+            var rest: [UInt8] = []
+            while rest.count < 16, let next = nextByte() {
+                rest.append(next)
+                guard (0x20...0x3F).contains(next) else { break }
+            }
+            guard rest == [UInt8(ascii: "~")] else { return .other }
             switch byte {
             case UInt8(ascii: "3"): return .delete
             case UInt8(ascii: "1"), UInt8(ascii: "7"): return .home

@@ -25,6 +25,12 @@ enum Password {
         return password
     }
 
+    /// v3 would admit anyone as a new user without a password, and lock out an existing one.
+    static func nonEmpty(_ password: String) throws -> String {
+        guard password.isEmpty else { return password }
+        throw CommandError("the password is empty. Enter one, or give it on standard input.")
+    }
+
     /// Returns the password in a file, which has no other text.
     static func read(from path: String) throws(InputFile.ReadError) -> String {
         let text = try InputFile.utf8(InputFile.read(path, bytesMax: 64 << 10))

@@ -18,11 +18,19 @@ struct V3Watching {
         let below = KVClient.V3.Keys.prefix(V3KeySpace.prefix(of: key))
         // Only one range keeps the changes of the key and of those below it in order.
         let whole = KVClient.V3.Keys.from(key, before: below.rangeEnd)
-        var probe = KVClient.V3.Get(whole)
-        probe.isCountOnly = true
         let needsOwn = key != V3KeySpace.prefix(of: key)
-        let isAllowed = needsOwn ? (try? await client.get(probe)) != nil : false
+        let isAllowed = needsOwn ? try await mayRead(whole) : false
         try await follow(isAllowed ? whole : below, after: revision)
+    }
+
+    private func mayRead(_ keys: KVClient.V3.Keys) async throws(V3ClientError) -> Bool {
+        var probe = KVClient.V3.Get(keys)
+        (probe.isCountOnly, probe.isSerializable) = (true, true)
+        do { _ = try await client.get(probe) } catch {
+            guard error.status == .permissionDenied else { throw error }
+            return false
+        }
+        return true
     }
 
     private func follow(_ keys: KVClient.V3.Keys, after revision: Int64?) async throws {

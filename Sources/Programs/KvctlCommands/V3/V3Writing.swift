@@ -46,10 +46,21 @@ struct V3Writing {
         guard !isRecursive || key != "/" else {
             throw CommandError("/ cannot be removed, as in v2. Name the directories in it.")
         }
-        var ranges: [KVClient.V3.Keys] = isRecursive ? [.prefix(key.asDirectory)] : [.key(key)]
-        if isRecursive, try await space.ownKey(of: key) != nil { ranges.append(.key(key)) }
-        let result = try await space.client.transaction(
-            if: conditions(comparison), then: ranges.map { .delete($0) })
+        func delete(_ ranges: KVClient.V3.Keys...) async throws(V3ClientError)
+            -> KVClient.V3.TransactionResult
+        {
+            try await space.client.transaction(
+                if: conditions(comparison), then: ranges.map { .delete($0) })
+        }
+        let below = KVClient.V3.Keys.prefix(key.asDirectory)
+        var result: KVClient.V3.TransactionResult
+        do throws(V3ClientError) {
+            result = isRecursive ? try await delete(below, .key(key)) : try await delete(.key(key))
+        } catch {
+            // A user may have rights only below the directory.
+            guard isRecursive, error.status == .permissionDenied else { throw error }
+            result = try await delete(below)
+        }
         guard result.succeeded else { throw try await failure() }
         var count = 0
         for case .delete(let deletion) in result.results { count += deletion.count }

@@ -65,8 +65,15 @@ struct KeySpaceSurvey: Sendable {
             return .failure(.unreachable([EndpointFailure(endpoint, "HTTP status 400 \(text)")]))
         }
         let hasV2Auth = auth.status == 200 && auth.body.contains("true".utf8)
+        var outcome = await read
+        var servesReads = false
+        if case .failure(.unreachable) = outcome, auth.status != 404 {
+            servesReads = (try? await client.ask(endpoint, "/v2/keys/_kvctl"))?.status ?? 500 < 500
+            // The member may have caught up only now.
+            if servesReads { outcome = await revision(at: endpoint, client) }
+        }
         let v3: Content
-        switch await read {
+        switch outcome {
         case .success(let revision): v3 = revision > 1 ? .open : .empty
         case .failure(.refused(.userNameEmpty)): v3 = .protected
         case .failure(.refused(.permissionDenied)):
@@ -77,9 +84,7 @@ struct KeySpaceSurvey: Sendable {
             v3 = isUnused ? .empty : .protected
         case .failure(.unreachable(let failures)):
             // A member that serves no reads yet may have v3 data. A proxy for v2 refuses the POST.
-            guard (try? await client.ask(endpoint, "/v2/keys/_kvctl"))?.status ?? 500 < 500,
-                auth.status != 404
-            else { return .failure(.unreachable(failures)) }
+            guard servesReads else { return .failure(.unreachable(failures)) }
             v3 = .off
         case .failure(.refused(let status)): v3 = status.code == unimplemented ? .off : .protected
         // An etcd with auth refuses a certificate's name at its gateway.
