@@ -72,27 +72,11 @@ import V3Model
         #expect(try first.range(RangeRequest(key: retry.key)).count == 1)
     }
 
-    /// Returns a cluster, a client of each member, and a link from a follower to the leader.
-    private func start(behind proxy: PeerProxy) throws -> (KvdCluster, [KeysClient], Link) {
-        let cluster = try KvdCluster(
-            size: 3, extra: ["--heartbeat-interval", "20", "--election-timeout", "5000"])
-        for n in 0..<3 { try cluster.setups[n].advertise(proxy, as: n) }
-        let clients = try cluster.started().members.indices.map { try KeysClient(cluster, $0) }
-        var leaderNumber = 0
-        for (n, client) in clients.enumerated() {
-            let status: StatusResponse = try client.grpc.call(
-                "/etcdserverpb.Maintenance/Status", EmptyMessage())
-            proxy.know(String(status.header.memberID, radix: 16), as: n)
-            if status.leader == status.header.memberID { leaderNumber = n }
-        }
-        return (cluster, clients, Link(from: (leaderNumber + 1) % 3, to: leaderNumber))
-    }
-
     /// Two calls wait with one lease. The deletion of the later one arrives after the unlock.
     @Test func aCancelledCallDoesNotTakeTheLockFromTheKeysCreator() throws {
         let proxy = try PeerProxy()
         defer { proxy.stop() }
-        let (cluster, clients, link) = try start(behind: proxy)
+        let (cluster, clients, link) = try proxy.startCluster()
         defer { withExtendedLifetime(cluster) {} }
         let (leader, slow, path) = (clients[link.to], clients[link.from], "/v3lockpb.Lock/Lock")
         let held: LockResponse = try leader.grpc.call(path, LockRequest(name: Self.name))
@@ -101,7 +85,7 @@ import V3Model
         let cancelled = try slow.grpc.open(path)
         try cancelled.send(request)
         cancelled.closeSending()
-        try slow.put("behind the call")
+        try slow.waitForClaims(1)
 
         proxy.set([link: LinkRule(.held)])
         cancelled.cancel()
@@ -114,35 +98,52 @@ import V3Model
         #expect(try leader.range(RangeRequest(key: granted.key)).count == 1)
     }
 
-    /// A call that has found its key writes it again when its turn comes. Here that write waits on
-    /// the link to the leader until the retry has the lock.
-    @Test func aCancelledCallWhoseWriteIsLateLeavesTheLockToItsRetry() throws {
+    /// The retry keeps the place, and leaves it when it is cancelled too.
+    @Test func aLateDeletionLeavesTheKeyToARetryThatWaits() throws {
         let proxy = try PeerProxy()
         defer { proxy.stop() }
-        let (cluster, clients, link) = try start(behind: proxy)
+        let (cluster, clients, link) = try proxy.startCluster()
         defer { withExtendedLifetime(cluster) {} }
         let (leader, slow, path) = (clients[link.to], clients[link.from], "/v3lockpb.Lock/Lock")
         let held: LockResponse = try leader.grpc.call(path, LockRequest(name: Self.name))
         let request = LockRequest(name: Self.name, lease: try leader.grant(7))
-        try leader.put("n/7", lease: 7)
-        let cancelled = try slow.grpc.open(path)
-        try cancelled.send(request)
-        cancelled.closeSending()
-        try slow.put("behind the call")
+        let cancelled = try slow.contend(path, request)
 
         proxy.set([link: LinkRule(.held)])
+        cancelled.cancel()
+        _ = try slow.range(RangeRequest(key: held.key, serializable: true))
+        let retry = try leader.grpc.start(path, request)
+        try leader.waitForClaims(1)
+        proxy.set([:])
+        try slow.put("behind the deletion")
+        #expect(try leader.range(RangeRequest(prefix: "n/")).count == 2)
+        retry.cancel()
+        try waitUntil("one contender") { try leader.range(RangeRequest(prefix: "n/")).count == 1 }
+    }
+
+    /// Two calls wait with one lease. The earlier one is cancelled when the later has the lock.
+    @Test func aCallThatWasOvertakenLeavesTheLockToItsRetry() throws {
+        let proxy = try PeerProxy()
+        defer { proxy.stop() }
+        let (cluster, clients, link) = try proxy.startCluster()
+        defer { withExtendedLifetime(cluster) {} }
+        let (leader, slow, path) = (clients[link.to], clients[link.from], "/v3lockpb.Lock/Lock")
+        let held: LockResponse = try leader.grpc.call(path, LockRequest(name: Self.name))
+        let request = LockRequest(name: Self.name, lease: try leader.grant(7))
+        let cancelled = try slow.contend(path, request)
+        let retry = try leader.grpc.start(path, request)
+        try slow.waitForClaims(1)
+
         let _: UnlockResponse = try leader.grpc.call(
             "/v3lockpb.Lock/Unlock", UnlockRequest(key: held.key))
-        let retry: LockResponse = try leader.grpc.call(path, request)
-        var local = RangeRequest(key: retry.key)
-        local.serializable = true
-        try waitUntil("the retry's write") { try slow.range(local).kvs.first?.version == 2 }
+        let granted: LockResponse = try next(of: retry)
+        proxy.set([link: LinkRule(.held)])
         cancelled.cancel()
-        _ = try slow.range(local)
+        _ = try slow.range(RangeRequest(key: held.key, serializable: true))
         proxy.set([:])
         try slow.put("behind the write")
         try slow.put("behind a deletion")
-        #expect(try leader.range(RangeRequest(key: retry.key)).count == 1)
+        #expect(try leader.range(RangeRequest(key: granted.key)).count == 1)
     }
 
     /// etcd's client contends with such a transaction. Its answer is written after its handler.
@@ -209,6 +210,12 @@ extension KeysClient {
     fileprivate func grant(_ id: Int64) throws -> Int64 {
         let request = LeaseGrantRequest(ttl: 600, id: id)
         return (try grpc.call("/etcdserverpb.Lease/LeaseGrant", request) as LeaseGrantResponse).id
+    }
+
+    /// Waits until the key of lease 7 was written again so many times.
+    fileprivate func waitForClaims(_ count: Int64) throws {
+        let local = RangeRequest(key: Array("n/7".utf8), serializable: true)
+        try waitUntil("the retry's write") { try range(local).kvs.first?.version == 1 + count }
     }
 
     fileprivate func revoke(_ id: Int64) throws {

@@ -47,9 +47,8 @@ extension CampaignRequest: ContenderRequest {
 /// So a release wakes one contender.
 ///
 /// A call that its client gives up deletes its key. That deletion can reach the log late, when a
-/// retry with the same lease holds the lock. So it requires an unchanged key, and a call that has
-/// found its key writes it again before it responds. Such a call deletes the key only while it
-/// waits, because the call that created it takes the lock without a write.
+/// retry with the same lease waits or holds the lock. So it requires that the key's last write is
+/// its own, and a call writes the key again if the last write is another call's.
 final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     /// The TTL in seconds of the lease for a request without one, as in etcd.
     private static var defaultTTL: Int64 { 60 }
@@ -69,7 +68,6 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     private var modifiedAt: Int64 = 0
     /// Whether an earlier call made that change.
     private var isInherited = false
-    private var isCreator = false
     private var hasWaited = false
     private var isStopped = false
     private var watchers: [Watcher] = []
@@ -105,16 +103,10 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
 
     func ended() {
         stopWatching()
-        guard let revision = createdAt.take(), !isStopped else { return }
-        var deletion = TxnRequest(
+        guard createdAt.take() != nil, !isStopped else { return }
+        let deletion = TxnRequest(
             compare: [Compare(target: .mod, key: key, operand: .modRevision(modifiedAt))],
             success: [.deleteRange(DeleteRangeRequest(key: key))])
-        if !isCreator {
-            let isOldest = Compare(
-                result: .greater, target: .create, key: queue.range.key,
-                operand: .createRevision(revision - 1), rangeEnd: queue.range.end)
-            deletion.success = [.txn(TxnRequest(compare: [isOldest], failure: deletion.success))]
-        }
         submit(deletion, attemptsLeft: Self.deletionAttemptsMax)
     }
 
@@ -163,8 +155,7 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
             if isInherited { modifiedAt = kv.modRevision }
         }
         // An earlier call may hold the lock with this key. Only a key that waits may be deleted.
-        isCreator = response.succeeded
-        if isCreator { createdAt = revision }
+        if response.succeeded { createdAt = revision }
         guard call.isOpen else { return ended() }
         look(from: revision)
     }
@@ -175,6 +166,7 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
         guard view.find(key)?.createRevision == revision else { return finishLost() }
         queue.findLast(before: revision, in: view, for: call, on: v3) { [self] older in
             guard let older else { return respond(createdAt: revision, at: view.revision) }
+            guard !isInherited else { return claim(createdAt: revision) }
             (createdAt, hasWaited) = (revision, true)
             watchers = [Array(older.key), key].map {
                 let filter = EventFilter(span: KeySpan(key: $0), wantsPuts: false)
@@ -189,7 +181,10 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
         guard !isInherited || holders.contains(revision) else { return claim(createdAt: revision) }
         guard !hasWaited else {
             return v3.read(isSerializable: false, for: call) { [self] view in
-                guard view.keys.find(key)?.createRevision == revision else { return finishLost() }
+                guard let kv = view.keys.find(key), kv.createRevision == revision else {
+                    return finishLost()
+                }
+                guard kv.modRevision == modifiedAt else { return claim(createdAt: revision) }
                 hasWaited = false
                 respond(createdAt: revision, at: view.keys.revision)
             }
@@ -200,28 +195,32 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
         call.reply(request.response(header: header, key: key, createdAt: revision))
     }
 
-    /// Writes the key again, so that no earlier call can delete it.
+    /// Writes the key again, so that no other call can delete it.
     private func claim(createdAt revision: Int64) {
         let put = PutRequest(key: key, ignoreValue: true, ignoreLease: true)
-        let txn = TxnRequest(if: key, createdAt: revision, then: .put(put))
+        let isOldest = Compare(
+            result: .greater, target: .create, key: queue.range.key,
+            operand: .createRevision(revision - 1), rangeEnd: queue.range.end)
+        var txn = TxnRequest(if: key, createdAt: revision, then: .put(put))
+        txn.success.append(.txn(TxnRequest(compare: [isOldest])))
         v3.submit(checking: txn, by: laterCaller, for: call) { [self] result in
             switch result {
             case .failure(let error): call.finish(error.ofLockService)
             case .success(let response) where response.succeeded:
-                // A retry can claim the key and get the lock while this claim is on its way.
-                let wasOvertaken = lastChange(before: response.header.revision) != modifiedAt
-                (modifiedAt, isInherited) = (response.header.revision, false)
-                if exchange(&hasWaited, with: false), !wasOvertaken { createdAt = revision }
-                if call.isOpen { respond(createdAt: revision, at: modifiedAt) } else { ended() }
+                (modifiedAt, isInherited, hasWaited) = (response.header.revision, false, false)
+                // Another call may hold the lock with the oldest key.
+                var isWaiting = false
+                if case .txn(let oldest) = response.responses.last { isWaiting = !oldest.succeeded }
+                createdAt = isWaiting ? revision : nil
+                guard call.isOpen else { return ended() }
+                if isWaiting {
+                    look(from: revision)
+                } else {
+                    respond(createdAt: revision, at: modifiedAt)
+                }
             case .success: if hasWaited { finishLost() } else { enqueue() }
             }
         }
-    }
-
-    /// Returns the key's modification revision before `revision`, or nil if that is compacted.
-    private func lastChange(before revision: Int64) -> Int64? {
-        let request = RangeRequest(key: key, revision: revision - 1)
-        return (try? v3.view.keys.range(request))?.kvs.first?.modRevision
     }
 
     private func finishLost() {

@@ -25,11 +25,6 @@ final class MirroredSessions: Sendable {
 
     func forget(_ key: ByteString) { dueAt.withLock { $0[key] = nil } }
 
-    func forget(below directory: ByteString) {
-        let prefix = directory.asDirectory
-        dueAt.withLock { $0 = $0.filter { !$0.key.starts(with: prefix) } }
-    }
-
     /// Returns the keys that are due for a check. Each is due again in a second, unless `record`
     /// reschedules it.
     func due() -> [ByteString] {
