@@ -1,6 +1,5 @@
 import Foundation
 import ProcessSupport
-import TestSupport
 import Testing
 import V3Model
 
@@ -291,24 +290,6 @@ import V3Model
         }
         #expect(response.compactRevision == last)
         #expect(revisions == revisions.indices.map { Int64($0) + 2 })
-    }
-
-    /// Its response would hold all values of the history.
-    @Test func aStreamThatStallsInALargeRevisionEndsAfterACompaction() throws {
-        let server = try KeysCluster()
-        let value = [UInt8](repeating: 1, count: 64 << 10)
-        for number in 0..<600 { try server.keys.put("k\(number)", value) }
-        let watches = try server.connect().watches()
-        var request = WatchCreateRequest(prefix: "k")
-        request.prevKv = true
-        try watches.create(request)
-        try server.keys.delete(prefix: "k")
-        try server.keys.put("a")
-        try server.keys.compact(server.keys.put("a"))
-        try waitUntil("the end of the watch") {
-            try server.cluster.client(0).request("GET", "/metrics").text
-                .contains("\netcd_debugging_mvcc_watcher_total 0\n")
-        }
     }
 
     @Test func aSnapshotEndsOnlyTheWatchersWhoseEventsItLacks() throws {

@@ -51,6 +51,9 @@ package protocol Call: AnyObject {
     /// Sends one large message of `size` bytes, which is pulled as the client takes it.
     func send(size: Int, pieces: @escaping MessagePieces)
 
+    /// Aborts the call if its client stops reading before it has all that was sent.
+    func limitStall()
+
     /// Ends the call after the messages that were sent. Does nothing on an ended call.
     func finish(_ status: CallStatus)
 
@@ -83,3 +86,8 @@ package enum Method {
 /// Appends the next bytes of a message to the buffer: some tens of kilobytes, or fewer while the
 /// call `isShortOfMemory`. Returns false with the last piece.
 package typealias MessagePieces = (inout ByteBuffer, _ isShortOfMemory: Bool) -> Bool
+
+extension Call {
+    /// A call with a connection of its own ends with that connection's timeout.
+    package func limitStall() {}
+}

@@ -22,6 +22,7 @@ final class ServerCall: Call, TurnTaker {
     /// The position in the session's list.
     var index = 0
     var mayCommit = false
+    private var isStallLimited = false
     var presence = CallerPresence()
     private(set) var isOpen = true
     private(set) var isWritable = true
@@ -210,6 +211,8 @@ final class ServerCall: Call, TurnTaker {
         didQueue(session)
     }
 
+    func limitStall() { isStallLimited = !queue.isEmpty }
+
     /// Returns nil if the message is not to be sent.
     private func admit(size: Int) -> GRPCSession? {
         guard isOpen, let session else { return nil }
@@ -269,6 +272,7 @@ final class ServerCall: Call, TurnTaker {
         updateCharge()
         (sentInRound, stalledSince) = (queue.isEmpty ? 0 : sentInRound + count, nil)
         guard queue.isEmpty else { return .bytes(count, isLast: false) }
+        isStallLimited = false
         if let status {
             session.http2?.sendTrailers(id, status)
             return .bytes(count, isLast: true)
@@ -319,7 +323,7 @@ final class ServerCall: Call, TurnTaker {
             finish(.slowRequest)
         }
         // An unread response may hold an old version of the whole store.
-        guard !isOpen, !queue.isEmpty else { return }
+        guard !isOpen || isStallLimited, !queue.isEmpty else { return }
         let since = stalledSince ?? now
         stalledSince = since
         guard now - since > session.settings.unreadAnswerTimeout.inNanoseconds else { return }

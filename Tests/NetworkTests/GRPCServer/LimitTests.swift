@@ -121,6 +121,8 @@ import V3Model
         } body: { _, client throws in
             let quiet = try client.open("/test/Chat")
             let unread = try client.start("/test/Large", bytes: bytes("5000000"))
+            let holding = try client.open("/test/Chat")
+            try holding.send(bytes: bytes("hold"))
             // Each of these waits for one of the server's checks.
             for _ in 0..<4 {
                 let slow = try client.open("/test/Echo")
@@ -128,6 +130,7 @@ import V3Model
                 #expect(code { try slow.receiveBytes() } == 14)
             }
             #expect(throws: GRPCClientError.reset(2)) { try unread.receiveBytes() }
+            #expect(throws: GRPCClientError.reset(2)) { try holding.receiveBytes() }
             try quiet.send(bytes: [1])
             #expect(try quiet.receiveBytes() == [1])
         }

@@ -11,7 +11,8 @@ import NIOCore
 ///     Release    answers the held calls, and resumes the paused ones
 ///     Large      answers with N bytes in pieces, each filled with its number, and then with "end"
 ///     Short      announces ten bytes and gives five
-///     Chat       echoes each message; after "pause" it reads none; "flood N" sends N of 1 KiB
+///     Chat       echoes each message; after "pause" it reads none; "flood N" sends N of 1 KiB;
+///                "hold" sends 5 MB that must be read
 final class TestMethods {
     static let pieceBytes = 50_000
 
@@ -86,6 +87,10 @@ private final class Chat: CallHandler {
         if words.first == "flood" {
             floodLeft = Int(words[1]) ?? 0
             return becameWritable()
+        }
+        if words.first == "hold" {
+            call.send(size: 5_000_000) { $0.initializeMemory(as: UInt8.self, repeating: 0) }
+            return call.limitStall()
         }
         call.send(message)
         guard words.first == "pause" else { return }

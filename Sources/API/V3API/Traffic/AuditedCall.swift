@@ -124,6 +124,8 @@ final class AuditedCall: Call {
         set { call.isReadingPaused = newValue }
     }
 
+    func limitStall() { call.limitStall() }
+
     func observe(_ observation: CallObservation) { call.observe(observation) }
 
     func send(size: Int, _ fill: (UnsafeMutableRawBufferPointer) -> Void) {

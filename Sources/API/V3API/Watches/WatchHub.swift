@@ -256,7 +256,7 @@ final class WatchHub {
         }
         if receiver.isWritable || feed.isCollecting { return true }
         receiver.backlog.blocked.append(feed)
-        if feed.holdsHistory { receiver.holdsHistory(through: feed.position - 1) }
+        if feed.holdsHistory { receiver.holdHistory() }
         return false
     }
 

@@ -14,7 +14,6 @@ import V3Store
 final class WatchStream: CallHandler, WatchReceiver {
     /// Stands for no watcher, and in a progress response for all.
     private static let noID: Int64 = -1
-    private static let stallCheckInterval = TimeAmount.seconds(5)
 
     let backlog = Backlog()
     private let call: any Call
@@ -31,7 +30,6 @@ final class WatchStream: CallHandler, WatchReceiver {
     private var isProgressWanted = false
     private var isObservingHub = false
     private var noticeTimer: Scheduled<Void>?
-    private var stallTimer: Scheduled<Void>?
 
     init(_ call: any Call, _ v3: V3Loop, _ hub: WatchHub) {
         (self.call, self.v3, self.hub) = (call, v3, hub)
@@ -47,7 +45,6 @@ final class WatchStream: CallHandler, WatchReceiver {
     func requestsEnded() {}
 
     func becameWritable() {
-        stallTimer.take()?.cancel()
         hub.resume(self)
         handleRequests()
     }
@@ -59,7 +56,6 @@ final class WatchStream: CallHandler, WatchReceiver {
         (watchers, requests) = ([:], [])
         v3.traffic?.remove(self)
         noticeTimer.take()?.cancel()
-        stallTimer.take()?.cancel()
     }
 
     // MARK: - Requests
@@ -179,23 +175,10 @@ final class WatchStream: CallHandler, WatchReceiver {
         batch.send(
             as: WatchResponse(header: v3.header(revision: revision), watchID: watcher.id),
             filter: watcher.filter, on: call)
-        if batch.holdsHistory { holdsHistory(through: batch.lastRevision) }
+        if batch.holdsHistory { holdHistory() }
     }
 
-    /// Ends a stream that keeps a compaction from freeing memory. Its watcher is lost by then.
-    func holdsHistory(through revision: Int64) {
-        guard stallTimer == nil, call.isOpen, !call.isWritable else { return }
-        let loop = v3.loop.eventLoop.assumeIsolated()
-        stallTimer = loop.scheduleTask(in: Self.stallCheckInterval) { [self] in
-            stallTimer = nil
-            guard v3.view.keys.compactRevision > revision + 1, !call.isWritable else {
-                return holdsHistory(through: revision)
-            }
-            v3.resume {
-                call.finish(V3Error.unavailable("the watch has stalled past a compaction"))
-            }
-        }
-    }
+    func holdHistory() { call.limitStall() }
 
     func lose(_ watcher: Watcher, compactRevision: Int64) {
         lostCount += 1

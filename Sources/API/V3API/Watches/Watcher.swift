@@ -25,12 +25,12 @@ protocol WatchReceiver: AnyObject {
     func receive(_ batch: EventBatch, for watcher: Watcher, revision: Int64)
     /// The history no longer has the watcher's next revision. The watcher gets no more events.
     func lose(_ watcher: Watcher, compactRevision: Int64)
-    /// A batch that ends at `revision` holds the history until the receiver is writable again.
-    func holdsHistory(through revision: Int64)
+    /// A batch holds the history until the receiver is writable again.
+    func holdHistory()
 }
 
 extension WatchReceiver {
-    func holdsHistory(through revision: Int64) {}
+    func holdHistory() {}
 }
 
 /// A cursor into the history: a filter, and the revision from which it still needs events.
