@@ -55,8 +55,7 @@ final class AuthService: V3Service {
         _ command: @escaping (Request) -> AuthCommand
     ) -> Method {
         v3.unary { [unowned self] (call, request: Request, caller) in
-            v3.read(isSerializable: false, for: call) { [self] view throws(V3Error) in
-                try view.users.authorizeRoot(caller)
+            v3.asRoot(caller, for: call) { [self] caller in
                 hidePassword(in: command(request), for: call) { [self] in propose($0, caller, call)
                 }
             }

@@ -53,6 +53,11 @@ struct V2RootGuard {
         }
     }
 
+    /// The guard may have come into force while this member caught up for the call.
+    func admitAgain(_ call: any Call, then: @escaping () -> Void) {
+        if isInForce { admit(call, else: Self.refusal, then: then) } else { then() }
+    }
+
     /// Whether v2's root guards the v3 API.
     var isInForce: Bool { !v3.outline.users.isEnabled && isV2AuthOn }
 

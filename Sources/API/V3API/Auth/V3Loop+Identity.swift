@@ -16,3 +16,32 @@ extension V3Loop {
         call.metadata.token == nil && !outline.users.isEnabled
     }
 }
+
+extension V3Loop {
+    /// Identifies the caller again if the users have changed since, as when this member has just
+    /// caught up. The check of an administrator would not notice a changed password.
+    func confirm(
+        _ caller: Caller, for call: any Call, then: @escaping (Caller) throws(V3Error) -> Void
+    ) {
+        guard outline.users.isEnabled, caller.authRevision < outline.users.revision else {
+            return call.attempt { () throws(V3Error) in try then(caller) }
+        }
+        identify(call) { present in
+            if call.isOpen { call.attempt { () throws(V3Error) in try then(present.get()) } }
+        }
+    }
+
+    /// Calls `then` if the caller is an administrator by the cluster's present users, in both APIs.
+    func asRoot(
+        _ caller: Caller, for call: any Call, then: @escaping (Caller) throws(V3Error) -> Void
+    ) {
+        readOutline(isSerializable: false, for: call) { [self] _ in
+            V2RootGuard(v3: self).admitAgain(call) { [self] in
+                confirm(caller, for: call) { [self] caller throws(V3Error) in
+                    try outline.users.authorizeRoot(caller)
+                    try then(caller)
+                }
+            }
+        }
+    }
+}

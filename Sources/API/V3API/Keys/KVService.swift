@@ -165,9 +165,11 @@ final class KVService: V3Service {
         _ call: any Call, _ request: CompactionRequest, _ caller: Caller
     ) throws(V3Error) {
         // No permission is checked when it is applied, so this check needs the present users.
-        v3.readOutline(isSerializable: false, for: call) { [self] outline throws(V3Error) in
-            try outline.users.authorize(proposing: .compaction(request), by: caller)
-            write(.compaction(request), by: caller, for: call)
+        v3.readOutline(isSerializable: false, for: call) { [self] _ in
+            v3.confirm(caller, for: call) { [self] caller throws(V3Error) in
+                try v3.outline.users.authorize(proposing: .compaction(request), by: caller)
+                write(.compaction(request), by: caller, for: call)
+            }
         }
     }
 

@@ -53,13 +53,20 @@ final class MaintenanceService: V3Service {
         guard request.action != .unknown, request.alarm != .unknown else {
             throw .invalidArgument("unknown alarm or action")
         }
-        v3.read(isSerializable: false, for: call) { [v3] view throws(V3Error) in
-            try view.users.authorize(proposing: .alarm(request), by: caller)
-            guard request.action != .get else {
-                let alarms = view.keys.alarms.filter { [.none, $0.alarm].contains(request.alarm) }
-                let header = v3.header(revision: view.keys.revision)
-                return call.reply(AlarmResponse(header: header, alarms: alarms))
+        v3.read(isSerializable: false, for: call) { [self] view throws(V3Error) in
+            guard request.action == .get else {
+                return V2RootGuard(v3: v3).admitAgain(call) { self.change(request, call, caller) }
             }
+            try view.users.authorize(proposing: .alarm(request), by: caller)
+            let alarms = view.keys.alarms.filter { [.none, $0.alarm].contains(request.alarm) }
+            let header = v3.header(revision: view.keys.revision)
+            call.reply(AlarmResponse(header: header, alarms: alarms))
+        }
+    }
+
+    private func change(_ request: AlarmRequest, _ call: any Call, _ caller: Caller) {
+        v3.confirm(caller, for: call) { [v3] caller throws(V3Error) in
+            try v3.outline.users.authorize(proposing: .alarm(request), by: caller)
             v3.propose(.alarm(request), by: caller, for: call) { call, result throws(V3Error) in
                 guard case .ready(.alarm(var response)) = result else { throw .timedOut }
                 response.header = v3.header(revision: v3.outline.revision)

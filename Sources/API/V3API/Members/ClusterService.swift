@@ -155,10 +155,7 @@ final class ClusterService: V3Service {
     private func asRoot(
         _ call: any Call, _ caller: Caller, then: @escaping () throws(V3Error) -> Void
     ) {
-        v3.read(isSerializable: false, for: call) { view throws(V3Error) in
-            try view.users.authorizeRoot(caller)
-            try then()
-        }
+        v3.asRoot(caller, for: call) { _ throws(V3Error) in try then() }
     }
 
     private func urls(_ texts: [String]) throws(V3Error) -> [EndpointURL] {
