@@ -110,8 +110,16 @@ final class ClusterNode {
 
     var storage: SimulatedStorage { files.directory.storage }
 
-    func loseSnapshotFiles() throws {
-        for name in try files.snapshots.list() { storage.loseFile(files.snapshots.path(of: name)) }
+    func loseSnapshotFiles(byDamage: Bool = false) throws {
+        for path in try files.snapshots.list().map(files.snapshots.path) {
+            guard byDamage else {
+                storage.loseFile(path)
+                continue
+            }
+            var bytes = storage.contents(of: path)
+            bytes[bytes.count / 2] ^= 1
+            storage.replaceContents(of: path, with: bytes)
+        }
     }
 
     func crash() {
@@ -208,7 +216,10 @@ final class ClusterNode {
                 _ = try file.read(into: bytes, at: 0)
                 try sink.append(UnsafeRawBufferPointer(bytes))
             }
-            try sink.finish()
+            do { try sink.finish() } catch {
+                sink.abandon()
+                throw error
+            }
             return true
         } catch {
             return false

@@ -7,7 +7,8 @@ import Testing
 
 @Suite struct ComparisonTallyTests {
     /// Each word is a member: `e` for an etcd, `t` for a trusted and steady one, `l` for a learner
-    /// or `k` for a kvd, and then `=` for equal, `k` for other keys, `s` for other settings, or `?`.
+    /// or `k` for a kvd. Then comes `=` for equal, `k` for other keys, `s` for other settings, or
+    /// `?`.
     private func tally(_ words: String) -> ComparisonTally {
         let peers = words.split(separator: " ").enumerated().map { place, word in
             ComparisonTally.Peer(

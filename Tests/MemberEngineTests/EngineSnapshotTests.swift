@@ -61,7 +61,8 @@ import Testing
     }
 
     /// The quorum needs the follower, so no later entry is applied that would cause a new snapshot.
-    @Test func aLostSnapshotOfThePresentStateIsSavedAgainForAFollower() throws {
+    @Test(arguments: [false, true])
+    func aLostSnapshotOfThePresentStateIsSavedAgainForAFollower(isDamaged: Bool) throws {
         let (cluster, leader) = try startedWithShortLog()
         let follower = (leader + 1) % 3
         cluster.crash(follower)
@@ -70,7 +71,7 @@ import Testing
         cluster.members[leader].driver?.replaceSnapshot()
         try #require(cluster.tick(until: { !cluster[leader].isLeader }))
         try #require(cluster[leader].snapshotIndex == cluster[leader].appliedIndex)
-        try cluster.members[leader].loseSnapshotFiles()
+        try cluster.members[leader].loseSnapshotFiles(byDamage: isDamaged)
         cluster.restart(follower)
         try #require(cluster.tick(until: { cluster.value(of: "/k199", on: follower) != nil }))
         let ticket = cluster.put("/after", "x", on: follower)
@@ -164,6 +165,12 @@ import Testing
         try #require(
             cluster.tick(until: { cluster[follower].appliedIndex > before + 100 }, limit: 100))
         #expect(cluster[follower].durablyAppliedIndex <= before)
+        // A save would purge the snapshot that a start still needs.
+        cluster.keepsSnapshots = false
+        cluster[follower].wantSnapshot(always: true)
+        cluster.settle()
+        #expect(cluster.members[follower].unsavedIndex == nil)
+        cluster.keepsSnapshots = true
         cluster.stalledDisks = []
         try #require(
             cluster.tick(
@@ -174,6 +181,16 @@ import Testing
 
     /// A snapshot that fails its read-back is repeated at once, from the current state. If that
     /// fails too, the next one waits as after any failure.
+    @Test func aReplacementThatFailsIsRepeated() throws {
+        let (cluster, leader) = try started(size: 1, snapshotEvery: 10_000)
+        cluster.keepsSnapshots = false
+        cluster.members[leader].driver?.replaceSnapshot()
+        cluster.settle()
+        cluster[leader].snapshotFailed(index: try #require(cluster.members[leader].unsavedIndex))
+        cluster.keepsSnapshots = true
+        #expect(cluster.tick(until: { cluster[leader].snapshotIndex > 0 }, limit: 400))
+    }
+
     @Test func aSnapshotThatFailsReadBackIsRepeatedOnce() throws {
         let (cluster, leader) = try started(size: 1)
         cluster.keepsSnapshots = false

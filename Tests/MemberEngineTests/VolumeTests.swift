@@ -23,15 +23,19 @@ import Testing
         storage.replaceContents(of: "\(directory.snapPath)/\(name)", with: bytes)
     }
 
+    private func makeFiles(snapshotsMax: Int = 5) -> DriverFiles<SimulatedStorage> {
+        let identity = WALMetadata(memberID: MemberID(1), clusterID: ClusterID(1))
+        return DriverFiles(directory, identity: identity, snapshotsMax: snapshotsMax)
+    }
+
     private func sweep(
-        free: Int, safeIndex: UInt64 = 50, snapshotsMax: Int = 5
+        free: Int, safeIndex: UInt64 = 50, files: DriverFiles<SimulatedStorage>? = nil
     ) -> VolumeSweep<SimulatedStorage>.Outcome {
         storage.capacityBytes = storage.usedBytes + free
-        let identity = WALMetadata(memberID: MemberID(1), clusterID: ClusterID(1))
         return VolumeSweep(
-            files: DriverFiles(directory, identity: identity, snapshotsMax: snapshotsMax),
+            files: files ?? makeFiles(),
             demand: SpaceDemand(stateBytes: 1000, logBytes: 0, logBytesMax: 8000, writtenShare: 0),
-            safeIndex: safeIndex, isFull: false
+            safeIndex: safeIndex, appliedIndex: 60, isFull: false
         ).run()
     }
 
@@ -44,8 +48,22 @@ import Testing
         #expect(sweep(free: 0, safeIndex: 45).oldestIndex == 40)
     }
 
+    @Test(arguments: [60, 61] as [UInt64])
+    func anInterruptedTransferGoesOnceItsStateIsApplied(index: UInt64) throws {
+        let files = makeFiles()
+        _ = files.incoming.recover()
+        var metadata = SnapshotMetadata()
+        (metadata.term, metadata.index) = (1, index)
+        let part = try files.incoming.take(metadata, identity: "a", offset: 0)
+        try [UInt8](repeating: 1, count: 10).withUnsafeBytes(part.append)
+        part.suspend()
+        _ = sweep(free: 0, files: files)
+        let hasPart = try storage.list(directory.snapPath).contains { $0.hasSuffix(".part") }
+        #expect(hasPart == (index > 60))
+    }
+
     @Test func theFlagThatKeepsAllSnapshotsHolds() {
-        #expect(sweep(free: 0, snapshotsMax: 0).removedPaths == [])
+        #expect(sweep(free: 0, files: makeFiles(snapshotsMax: 0)).removedPaths == [])
     }
 
     /// An unreadable database may have had auth on.

@@ -93,6 +93,17 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
         return .data(EtcdSnapshot.encodeStore(image), file.metadata, clusterTime: image.clusterTime)
     }
 
+    /// Reads a snapshot through, and returns its damage.
+    func setAsideIfDamaged(_ name: SnapshotName) -> SnapshotError? {
+        do throws(SnapshotError) {
+            let reader = try snapshots.open(name)
+            while try reader.next() != nil, !isStopping {}
+        } catch {
+            if error.isDamage, (try? snapshots.markBroken(name)) != nil { return error }
+        }
+        return nil
+    }
+
     private func newest(indexMin: UInt64) -> OpenSnapshot<Disk>? {
         guard let names = try? snapshots.list() else { return nil }
         for name in names where name.format == .kvd && name.index >= indexMin {

@@ -99,14 +99,17 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
         return found
     }
 
-    /// This member's own snapshot is at `index`, so older ones are useless.
-    func forget(upTo index: UInt64) {
+    /// This member has the state at `index`, so older snapshots are useless. Returns the one whose
+    /// part it has removed.
+    @discardableResult
+    func forget(upTo index: UInt64) -> SnapshotName? {
         let old = state.withLock { state -> IncomingSnapshot<Disk>? in
             guard let suspended = state.suspended, suspended.name.index <= index else { return nil }
             state.suspended = nil
             return suspended
         }
         old?.removeFile()
+        return old?.name
     }
 
     /// Starts a snapshot, or continues one at `offset`. An interrupted snapshot that does not

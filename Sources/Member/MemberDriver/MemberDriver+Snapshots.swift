@@ -109,7 +109,7 @@ extension MemberDriver {
             let takesFiles =
                 engine.state.usesV3 || abilities[wanted.member]?.takesSnapshotFiles ?? false
             // The follower may have no memory for the keys that were deleted since.
-            if engine.hasShrunkSinceSnapshot, !volume.hasSnapshotFailed, engine.wantSnapshot() {
+            if engine.hasShrunkSinceSnapshot, !engine.hasLastSnapshotFailed, engine.wantSnapshot() {
                 offers[wanted.member] = nil
                 waitingForSnapshot.append(wanted)
                 continue
@@ -120,15 +120,30 @@ extension MemberDriver {
                 send(.file(offer.file), to: wanted, failures: offer.failures)
                 continue
             }
-            let files = files
+            let (files, suspect) = (files, suspectFile(sentTo: wanted.member))
             // The job waits for a snapshot that is being saved.
             files.urgency.hurry()
-            io.run(.findSnapshot) {
-                files.outgoing(indexMin: wanted.indexMin, asFile: takesFiles)
-            } then: { [weak self] found in
+            io.run(.findSnapshot) { () -> (SnapshotError?, OutgoingSnapshot<IO.Disk>?) in
+                let damage = suspect.flatMap(files.setAsideIfDamaged)
+                guard damage == nil else { return (damage, nil) }
+                return (nil, files.outgoing(indexMin: wanted.indexMin, asFile: takesFiles))
+            } then: { [weak self] damage, found in
+                if let damage {
+                    self?.log.error("\(damage)")
+                    self?.log.notice("the damaged snapshot is set aside, and saved again")
+                    self?.replaceSnapshot()
+                }
                 self?.send(found, to: wanted)
             }
         }
+    }
+
+    /// Returns a file whose transfers keep failing, but only once, because its check reads it all.
+    private func suspectFile(sentTo member: MemberID) -> SnapshotName? {
+        guard let offer = offers[member], !offer.isWorthRepeating,
+            exchange(&checkedSnapshot, with: offer.file.identity) != offer.file.identity
+        else { return nil }
+        return offer.file.name
     }
 
     private func send(

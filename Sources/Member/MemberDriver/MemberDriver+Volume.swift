@@ -35,7 +35,8 @@ extension MemberDriver {
         let isEtcds = takeover != nil && engine.leader == .none && !isFull
         let index = engine.snapshotIndex
         let sweep = VolumeSweep(
-            files: files, demand: engine.spaceDemand, safeIndex: isEtcds ? 0 : index, isFull: isFull
+            files: files, demand: engine.spaceDemand, safeIndex: isEtcds ? 0 : index,
+            appliedIndex: engine.needsStateTransfer ? 0 : engine.appliedIndex, isFull: isFull
         )
         io.run(.upkeep) {
             sweep.run()

@@ -89,6 +89,8 @@ package final class MemberDriver<IO: MemberIO> {
     var hasGivenUp = false
     /// The end of the log at the last tick before this member lacked its keys under an etcd.
     var lastIndexBeforeEtcd: UInt64 = 0
+    /// The identity of the last file that was read through after failed transfers.
+    var checkedSnapshot: String?
 
     /// Set during a clean stop.
     var retirement: Retirement?

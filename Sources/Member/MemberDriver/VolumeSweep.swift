@@ -28,6 +28,8 @@ struct VolumeSweep<Disk: FileStorage>: Sendable {
     let demand: SpaceDemand
     /// A start can load the snapshot at this index, and needs no older one.
     let safeIndex: UInt64
+    /// An interrupted transfer up to this index is of no use.
+    let appliedIndex: UInt64
     /// A write has failed for lack of space. A quota does not show in the free space.
     let isFull: Bool
 
@@ -43,6 +45,9 @@ struct VolumeSweep<Disk: FileStorage>: Sendable {
     }
 
     private func sweep(_ outcome: inout Outcome) throws(StorageError) {
+        if let name = files.incoming.forget(upTo: appliedIndex) {
+            outcome.removedPaths.append("the received part of \(files.snapshots.path(of: name))")
+        }
         let names = try files.snapshots.list().filter { $0.index <= safeIndex }
         let own = names.first.flatMap { $0.format == .kvd ? $0 : nil }
         let ownBytes = try own.map { name throws(StorageError) in

@@ -216,7 +216,9 @@ extension Engine {
     package func releaseHold() { writeRun.release() }
 
     private func takeImageIfDue() {
+        // Until the log names a leader's snapshot, a start needs the one that a save would purge.
         guard !needsStateTransfer, !state.isWithinEntry, mayTakeSnapshot,
+            raft.appliedIndex >= snapshots.index,
             snapshots.begin(applied: appliedIndex, keyBytes: state.keyBytes, now: now)
         else { return }
         effects.snapshot = state.image(confState: raft.confState)
@@ -838,6 +840,8 @@ extension Engine {
     package func wantSnapshot(always: Bool = false) -> Bool {
         snapshots.want(applied: appliedIndex, always: always)
     }
+
+    package var hasLastSnapshotFailed: Bool { snapshots.hasFailed }
 
     /// See `SnapshotPolicy.debt`. nil unless a snapshot is being saved.
     package var snapshotDebt: Double? { snapshots.debt }

@@ -18,10 +18,14 @@ struct Snapshots {
     /// The index of the newest durable snapshot, or 0.
     private(set) var index: UInt64
     private var policy = SnapshotPolicy()
-    private var saving: (index: UInt64, begun: SnapshotPolicy.Begun)?
+    private var saving: (index: UInt64, begun: SnapshotPolicy.Begun, isOwed: Bool)?
     /// The share of the snapshot that is saved, from 0 to 1.
     var progress = 0.0
     private var isWanted = false
+    /// The newest file may be lost, so failures do not end the attempts.
+    private var isOwed = false
+    /// The last attempt has failed.
+    private(set) var hasFailed = false
     /// The last failure, in monotonic nanoseconds.
     private var failedAt: Int64?
     /// The last snapshot differed from the state when it was read back.
@@ -69,7 +73,7 @@ struct Snapshots {
     /// See `Engine.wantSnapshot`.
     mutating func want(applied: UInt64, always: Bool) -> Bool {
         guard applied > index || always else { return false }
-        isWanted = true
+        (isWanted, isOwed) = (true, isOwed || always)
         return true
     }
 
@@ -77,9 +81,10 @@ struct Snapshots {
     mutating func begin(applied: UInt64, keyBytes: Int = 0, now: Int64) -> Bool {
         policy.keyBytes = keyBytes
         guard saving == nil, applied > 0,
-            isWanted || (applied > index && policy.isDue && mayRetry(now: now))
+            isWanted || ((isOwed || (applied > index && policy.isDue)) && mayRetry(now: now))
         else { return false }
-        (saving, isWanted, progress) = ((applied, policy.begin()), false, 0)
+        saving = (applied, policy.begin(), isOwed)
+        (isWanted, isOwed, progress) = (false, false, 0)
         return true
     }
 
@@ -98,8 +103,8 @@ struct Snapshots {
 
     /// Returns false if that snapshot was not begun.
     mutating func saved(index: UInt64, stateBytes: Int) -> Bool {
-        guard let (begunIndex, begun) = saving, begunIndex == index else { return false }
-        (saving, hasFailedReadBack) = (nil, false)
+        guard let (begunIndex, begun, _) = saving, begunIndex == index else { return false }
+        (saving, hasFailed, hasFailedReadBack) = (nil, false, false)
         // A leader's snapshot may have overtaken this one.
         guard index >= self.index else { return true }
         self.index = index
@@ -112,7 +117,7 @@ struct Snapshots {
         guard let saving, saving.index == index else { return }
         self.saving = nil
         policy.failed(saving.begun)
-        failedAt = now
+        (failedAt, hasFailed, isOwed) = (now, true, isOwed || saving.isOwed)
         if isReadBack, !hasFailedReadBack { isWanted = true }
         hasFailedReadBack = isReadBack
     }
