@@ -42,6 +42,19 @@ import V2API
         "/p/d/e/f/h", "/p/d/%25/&", "/p/%D1%84", "/p/z",
     ]
 
+    /// The web page's search continues without a version.
+    @Test func pagesWithoutAVersionDisplaceNoListing() throws {
+        try withNode { _, client in
+            try put(tree, client)
+            let next = try #require(try get("/p?limit=1", client)["next"]?.text)
+            for _ in 0..<9 {
+                try put(["/other"], client)
+                _ = try get("/p?limit=1&after=/p/a", client)
+            }
+            #expect(keys(try get("/p?limit=1&\(next)", client)["node"]) == ["/p/b/"])
+        }
+    }
+
     @Test(arguments: [true, false], [1, 2, 3, 5, 100])
     func pagesAreTheListing(isRecursive: Bool, limit: Int) throws {
         try withNode { _, client in

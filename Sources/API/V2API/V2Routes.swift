@@ -3,6 +3,7 @@ internal import MemberEngine
 package import Monitoring
 package import NIOCore
 package import RouteServer
+internal import StateMachine
 internal import Synchronization
 
 /// The v2 API and the pages of a member, as the root of the routes of a `ClientPort`.
@@ -34,7 +35,11 @@ package final class V2Routes: RootAPI {
 
     package func tick(now: Int64) {
         shared.reads.report(to: engine.value)
-        shared.keptVersions.withLock { $0.dropUnused(now: now) }
+        let state = engine.value.state
+        shared.keptVersions.withLock {
+            $0.follow(historyNumber: state.historyNumber, lacksKeys: state.lacksKeys)
+            $0.dropUnused(now: now)
+        }
     }
 
     /// Returns the sum of the requests that all event loops have counted.

@@ -107,7 +107,8 @@ extension ClientServer {
         let isWhole = listing.begin(node, key: key, after: after, plan, into: &body)
         if page.limit != .max, listing.isCut || !isWhole, let tree {
             let now = MachineClock.monotonicNanoseconds
-            shared.keptVersions.withLock { $0.keep(tree, now: now) }
+            let isSpare = !after.isEmpty && page.version == 0
+            shared.keptVersions.withLock { $0.keep(tree, isSpare: isSpare, now: now) }
         }
         let answer = Answer.keys(.ok, storeIndex: storeIndex, at: engine.appliedAt)
         guard !isWhole else { return .answer(answer) }

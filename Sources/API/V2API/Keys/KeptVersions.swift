@@ -9,13 +9,21 @@ struct KeptVersions {
     static let countMax = 8
     static let restNanoseconds: Int64 = 60_000_000_000
 
-    private var versions: [(tree: Tree, usedAt: Int64)] = []
+    private var versions: [(tree: Tree, usedAt: Int64, isSpare: Bool)] = []
+    private var historyNumber: UInt64?
 
     /// Keeps `tree`. If there are too many versions, drops the least recently used one.
-    mutating func keep(_ tree: Tree, now: Int64) {
-        guard version(tree.index, now: now) == nil else { return }
-        if versions.count == Self.countMax { drop(versions.count - 1) }
-        versions.insert((tree, now), at: 0)
+    ///
+    /// - Parameter isSpare: its client has continued a listing without a version, so it goes first.
+    mutating func keep(_ tree: Tree, isSpare: Bool, now: Int64) {
+        let wasSpare = versions.first { $0.tree.index == tree.index }?.isSpare ?? true
+        if version(tree.index, now: now) == nil {
+            if versions.count == Self.countMax {
+                drop(versions.lastIndex(where: \.isSpare) ?? versions.count - 1)
+            }
+            versions.insert((tree, now, false), at: 0)
+        }
+        versions[0].isSpare = isSpare && wasSpare
     }
 
     /// Returns the version with the store's index `index`, if it is kept, and counts this as a use.
@@ -24,8 +32,15 @@ struct KeptVersions {
             return nil
         }
         let found = versions.remove(at: position).tree
-        versions.insert((found, now), at: 0)
+        versions.insert((found, now, false), at: 0)
         return found
+    }
+
+    /// Drops all versions if the state was repaired, or needs their memory for a snapshot.
+    mutating func follow(historyNumber: UInt64, lacksKeys: Bool) {
+        let isReplaced = historyNumber != self.historyNumber ?? historyNumber
+        self.historyNumber = historyNumber
+        if isReplaced || lacksKeys { versions.indices.reversed().forEach { drop($0) } }
     }
 
     mutating func dropUnused(now: Int64) {

@@ -54,7 +54,9 @@ extension V2Connection {
             phase: .asked(query))
         http.hasWatch = true
         // The query, the store and the check of access each keep the key.
-        http.hold(bytes: 3 * query.path.count)
+        // Each name takes a node of the store's trie, and few watches share the deep ones.
+        let deepCount = max(0, query.path.count { $0 == UInt8(ascii: "/") } - 8)
+        http.hold(bytes: 3 * query.path.count + 128 * deepCount)
         register(query, id, number)
     }
 
