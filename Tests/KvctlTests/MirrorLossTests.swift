@@ -95,6 +95,9 @@ import Testing
             status: 1)
         try kvctl.expect("\(mirror) --once && \(mirror) --check && kvctl get /_k \(there)", "1\n")
         try kvctl.expect("kvctl rm /_k; \(mirror) --once --prune", "", errors: "1 removed")
+        try kvctl.expect(
+            "kvctl set /_k 1; kvctl updatedir /d; \(mirror) --check", "~ /d\n- /_k\n", status: 1)
+        try kvctl.expect("\(mirror) --once && \(mirror) --check", "")
     }
 
     @Test func aKeyReplacesADirectory() throws {

@@ -55,11 +55,11 @@ extension Kvctl {
             let urls = ConnectionOptions.urls(from ?? to ?? "")
             var connection = connection
             // A source without v2 keys must not make --prune remove the target's v3 keys.
-            if !prune || to != nil, hidden.isEmpty {
+            if prune ? to != nil : hidden.isEmpty {
                 let source = from.map { _ in KVClient.Configuration(endpoints: urls, tls: other.tls)
                 }
                 try await connection.chooseAPI(
-                    for: .keys(directory ?? ""), in: source, isQuiet: true)
+                    for: .keys(hidden.first ?? directory ?? ""), in: source, isQuiet: true)
                 guard !prune || !connection.isV3 || self.connection.isAPIGiven else {
                     throw CommandError.usage(
                         "the source has only v3 keys. With --prune, add --api 3 to copy them, or "

@@ -54,10 +54,9 @@ final class Etcd3Target: MirrorTarget {
             _ = try await v3.delete(.key(key))
         }
         await replaceLease(of: key, by: nil)
-        guard isDirectory else { return }
-        let prefix = key.asDirectory
-        leases.withLock { $0 = $0.filter { !$0.key.starts(with: prefix) } }
     }
+
+    func forget(_ key: ByteString) { leases.withLock { $0[key] = nil } }
 
     func renew(_ key: ByteString, _ node: MirroredNode) async throws(MirrorError) {
         guard let ttl = node.ttl, node.value != nil else { return }

@@ -39,6 +39,8 @@ struct KeysTarget: MirrorTarget {
         }
     }
 
+    func forget(_ key: ByteString) {}
+
     func renew(_ key: ByteString, _ node: MirroredNode) async throws(MirrorError) {
         guard let ttl = node.ttl else { return }
         let response: KeysResponse

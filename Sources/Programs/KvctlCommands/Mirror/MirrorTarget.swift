@@ -31,6 +31,8 @@ protocol MirrorTarget: Sendable {
     func remove(_ key: ByteString, isDirectory: Bool) async throws(MirrorError)
     /// Gives a key a new TTL and keeps its value. Throws if the key has expired.
     func renew(_ key: ByteString, _ node: MirroredNode) async throws(MirrorError)
+    /// The key needs no more renewals.
+    func forget(_ key: ByteString)
 }
 
 /// Why one change was not made.

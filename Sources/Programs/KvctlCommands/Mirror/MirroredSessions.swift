@@ -25,14 +25,19 @@ final class MirroredSessions: Sendable {
 
     func forget(_ key: ByteString) { dueAt.withLock { $0[key] = nil } }
 
+    /// Returns false if the key was recorded again since `due` returned that time.
+    func forget(_ key: ByteString, ifDueAt time: ContinuousClock.Instant) -> Bool {
+        dueAt.withLock { $0[key] == time && $0.removeValue(forKey: key) != nil }
+    }
+
     /// Returns the keys that are due for a check. Each is due again in a second, unless `record`
     /// reschedules it.
-    func due() -> [ByteString] {
+    func due() -> (keys: [ByteString], nextAt: ContinuousClock.Instant) {
         let now = ContinuousClock.now
         return dueAt.withLock { dueAt in
             let keys = dueAt.filter { $0.value <= now }.map(\.key)
             for key in keys { dueAt[key] = now + .seconds(1) }
-            return keys
+            return (keys, now + .seconds(1))
         }
     }
 }

@@ -78,10 +78,12 @@ final class TreePass: MirrorPass {
             : try await patientTree(scope.directory)
         copy.withLock { $0.index = tree.storeIndex }
         var (wanted, there) = (nodes(from: tree.node), try await targetContents())
-        // The scope's own node counts only if it has a value or a TTL to copy, or is a key that the
-        // source has lost.
+        // The scope's own node counts only if it has a value or a TTL on either side, or is a key
+        // that the source has lost.
         let own = ByteString(scope.directory)
-        if tree.node.isDirectory, tree.node.secondsToLive == nil { wanted[own] = nil }
+        let expiresThere = there[own].map { $0.value == nil && $0.ttl != nil } ?? false
+        let isPlain = tree.node.isDirectory && tree.node.secondsToLive == nil
+        if isPlain, !expiresThere || tree.node.modifiedIndex == 0 { wanted[own] = nil }
         let isLost = tree.node.modifiedIndex == 0 && there[own]?.value != nil
         if wanted[own] == nil, !isLost { there[own] = nil }
         for key in Set(wanted.keys).union(there.keys).sorted() {
@@ -182,9 +184,7 @@ final class TreePass: MirrorPass {
             try await writer.write(batch)
             for case (let key, .remove(let isDirectory)) in batch.changes {
                 mirrored.record(key, exists: false)
-                guard isDirectory else { continue }
-                sessions.forget(below: key)
-                emptied.recordRemoval(of: key)
+                if isDirectory { emptied.recordRemoval(of: key) }
             }
             for key in sessions.drainExpired() { try await copyAgain(key) }
         }
@@ -204,11 +204,16 @@ final class TreePass: MirrorPass {
     /// Watches do not report TTL refreshes, so this polls each expiring key after half of its TTL.
     func keepAlive() async throws {
         while !emptied.take(scope) {
-            for key in sessions.due() {
-                guard let node = try? await source.get(key.description, quorum: true).node,
-                    node.secondsToLive != nil
-                else { continue }
-                pending.renew(key, MirroredNode(node))
+            let (keys, nextAt) = sessions.due()
+            for key in keys {
+                do throws(KVClientError) {
+                    let node = try await source.get(key.description, quorum: true).node
+                    if node.secondsToLive != nil { pending.renew(key, MirroredNode(node)) }
+                } catch {
+                    // The removal of a directory has no event for the keys below it.
+                    let isGone = error.code == .keyNotFound || error.code == .notADirectory
+                    if isGone, sessions.forget(key, ifDueAt: nextAt) { target.forget(key) }
+                }
             }
             try await Task.sleep(for: .milliseconds(250))
         }
