@@ -33,7 +33,7 @@ package struct SRVDiscovery: Sendable {
     private var records: [Record] = []
     /// One for each service that has no records.
     private var failures: [DiscoveryNote] = []
-    /// The failures that say nothing about a service, so that members may be missing.
+    /// The timeouts. They say nothing about a service, so members may be missing.
     package private(set) var unanswered: [DNSError] = []
 
     private static let schemes = ["https", "http"]
@@ -63,7 +63,7 @@ package struct SRVDiscovery: Sendable {
             case .failure(let error):
                 let text = "error querying DNS SRV records for _\(service) \(error)"
                 failures.append(DiscoveryNote(.warning, text))
-                if error.lookupCode != .noSuchHost { unanswered.append(error) }
+                if error.isTimeout { unanswered.append(error) }
             }
         }
     }

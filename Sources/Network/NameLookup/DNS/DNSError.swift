@@ -17,7 +17,9 @@ package struct DNSError: Error, Equatable, CustomStringConvertible {
 
     package var description: String { text(reason) }
 
-    package var lookupCode: LookupError.Code { code == .noSuchHost ? .noSuchHost : .failed(reason) }
+    package var isTimeout: Bool { code == .silent }
+
+    var lookupCode: LookupError.Code { code == .noSuchHost ? .noSuchHost : .failed(reason) }
 
     private var reason: String {
         switch code {
