@@ -42,9 +42,20 @@ import Testing
         for line in ["updatedir /app/color --ttl 900", "rmdir /app/color"] {
             try kvctl.expect("kvctl \(line)", "", status: 1, errors: "is a key")
         }
-        try kvctl.expect(#"kvctl set /app/color $'\xe9'"#, "", status: 2, errors: "not UTF-8")
+        for key in ["/app/color", "user"] {
+            try kvctl.expect(#"kvctl set \#(key) $'\xe9'"#, "", status: 2, errors: "not UTF-8")
+        }
         try kvctl.expect("kvctl undo '' --to 1 --prune -y", "", status: 2, errors: "is empty")
         #expect(try color() == "green\n")
+    }
+
+    @Test func etcdctlRefusesAWrongFileOrName() throws {
+        try kvctl.expect(
+            "echo { >cut; etcdctl import --snap cut >said", "", status: 1, errors: "not a snapshot")
+        try kvctl.expect(
+            "kvctl backup file; etcdctl snapshot restore file --name a --initial-cluster "
+                + "a=http://a:1,b=http://b:1 --initial-advertise-peer-urls http://b:1", "",
+            status: 1, errors: "own name")
     }
 
     @Test func slipsChangeNoUser() throws {

@@ -35,6 +35,15 @@ import Testing
         }
     }
 
+    @Test func aLineThatOnlyOneVersionCanRunSelectsIt() throws {
+        try withSession { session in
+            let named = "etcdctl --endpoints localhost:${ETCDCTL_ENDPOINTS##*:}"
+            try session.expect("\(named) put k 3; \(named) get k", "OK\nk\n3\n")
+            let v2 = "\(Self.etcdctl2) --no-sync"
+            try session.expect("\(v2) set lease 2; \(v2) get lease", "2\n2\n")
+        }
+    }
+
     @Test(arguments: servers) func anEmptyClusterWithoutV2UsesV3(_ server: URL) throws {
         let cluster = try KvdCluster(size: 1, extra: ["--enable-v2=false"], executable: server)
         defer { withExtendedLifetime(cluster) {} }
@@ -127,9 +136,11 @@ import Testing
                 try target.expect("etcdctl put own v", "OK\n")
                 let mirror = "kvctl mirror --from \(source.endpoints) --once"
                 try target.expect("\(mirror); \(mirror) --prune; kvctl ls", "k\nown\n")
-                try source.expect(
-                    "kvctl mirror --to \(target.endpoints) --once --prune", "", status: 2,
-                    errors: "add --api 3")
+                for more in ["", "--hidden /_x"] {
+                    try source.expect(
+                        "kvctl mirror --to \(target.endpoints) --once --prune \(more)", "",
+                        status: 2, errors: "add --api 3")
+                }
             }
         }
     }

@@ -51,7 +51,8 @@ package enum KvctlCommands {
     /// Names and passwords keep their bytes.
     private static func texts(of words: [CommandWord]) -> [String] {
         let options = ["-u", "--user", "--other-user"]
-        let isAboutUsers = words.contains("user") || words.contains("role")
+        let command = Kvctl.commandFirst(words.map(\.text)).first
+        let isAboutUsers = command == "user" || command == "role"
         return zip([""] + words, words).map { previous, word in
             let isName = options.contains { previous.text == $0 || word.text.hasPrefix($0) }
             return isAboutUsers || isName ? word.exactText : word.text

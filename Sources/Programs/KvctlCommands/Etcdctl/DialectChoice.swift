@@ -31,7 +31,7 @@ struct DialectChoice {
             return code
         }
         guard let command = v3.command else {
-            return await v2.knows(v3.topic) ? v2.run() : v3.run()
+            return await v2.knows(v3.topic) || v2.context != nil ? v2.run() : v3.run()
         }
         guard let context = v2.context else {
             // If neither version takes a command that both have, etcdctl 2 explains.
@@ -41,8 +41,10 @@ struct DialectChoice {
         guard v3.isComplete, !context.own.bool("help"), !Self.hasVariablesOfV2 else {
             return await v2.run()
         }
-        // etcdctl 2 cannot call a socket.
-        if v3.callsOnlySockets { return await runV3(command) }
+        // etcdctl 2 cannot call these endpoints, and would look up another cluster's records.
+        if v3.hasOnlyOwnEndpoints || Self.isSet("DISCOVERY_SRV_NAME") {
+            return await runV3(command)
+        }
         return await runShared(command, context)
     }
 

@@ -22,7 +22,10 @@ enum ImportCommand {
         let count = context.own.integer("c")
         Console.print("starting to import snapshot \(path) with \(count) clients")
         let client = try await context.client()
-        let root = (try? JSONDecoder().decode(OldSnapshot.self, from: data))?.root
+        guard let snapshot = try? JSONDecoder().decode(OldSnapshot.self, from: data) else {
+            throw context.fail(ClusterError("\(path) is not a snapshot of etcd 0.4"), code: 1)
+        }
+        let root = snapshot.root
         var keys: [Key] = []
         if let root { collect(root, "/", to: &keys) } else { GoLog.print("entering dir: /") }
         for hidden in context.own.all("hidden").map(\.text) {
@@ -92,7 +95,7 @@ private struct OldSnapshot: Decodable {
         }
     }
 
-    let root: Node
+    let root: Node?
 
     private enum CodingKeys: String, CodingKey { case root = "Root" }
 }

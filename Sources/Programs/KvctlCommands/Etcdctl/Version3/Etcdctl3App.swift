@@ -49,9 +49,12 @@ struct Etcdctl3App {
     /// Whether a flag or a variable names a user.
     var hasUser: Bool { settings?.isSet("user") == true }
 
-    var callsOnlySockets: Bool {
+    /// Whether each endpoint is a socket, or a name and a port without a scheme.
+    var hasOnlyOwnEndpoints: Bool {
         guard let endpoints = settings?.list("endpoints"), !endpoints.isEmpty else { return false }
-        return endpoints.allSatisfy { SocketEndpoint($0) != nil }
+        return endpoints.allSatisfy {
+            SocketEndpoint($0) != nil || $0.wholeMatch(of: /([A-Za-z][\w.-]*|\[.+\]):\d+/) != nil
+        }
     }
 
     /// The endpoints and certificates, for `KeySpaceSurvey`; nil if they are invalid.

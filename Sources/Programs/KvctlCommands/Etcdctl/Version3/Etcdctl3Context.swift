@@ -32,15 +32,19 @@ struct Etcdctl3Cluster: Sendable {
     private let flags: PosixFlags
     private let credentials: KVClient.Credentials?
 
-    init(_ flags: PosixFlags) throws {
-        try self.init(try Self.endpoints(flags), flags, Self.credentials(flags))
+    /// - Parameter pauseMax: the longest silence of a member; nil for `--command-timeout`.
+    init(_ flags: PosixFlags, pauseMax: Duration? = nil) throws {
+        try self.init(try Self.endpoints(flags), flags, Self.credentials(flags), pauseMax: pauseMax)
     }
 
     init(withoutUser flags: PosixFlags) throws {
         try self.init(try Self.endpoints(flags), flags, nil)
     }
 
-    private init(_ endpoints: [String], _ flags: PosixFlags, _ credentials: KVClient.Credentials?)
+    private init(
+        _ endpoints: [String], _ flags: PosixFlags, _ credentials: KVClient.Credentials?,
+        pauseMax: Duration? = nil
+    )
         throws
     {
         (self.endpoints, self.flags, self.credentials) = (endpoints, flags, credentials)
@@ -54,7 +58,7 @@ struct Etcdctl3Cluster: Sendable {
         configuration.learnsMembers = false
         configuration.v3Token = flags.text("auth-jwt-token")
         configuration.connectTimeout = flags.duration("dial-timeout")
-        configuration.answerTimeout = flags.duration("command-timeout")
+        configuration.answerTimeout = pauseMax ?? flags.duration("command-timeout")
         if flags.bool("debug") {
             configuration.observer = { Console.error("\($0.method) \($0.url)") }
         }

@@ -30,7 +30,7 @@ enum Snapshot3Commands {
                     usage: "a token that makes the cluster's IDs unique"),
                 GoFlag(
                     "initial-advertise-peer-urls", kind: .text(""),
-                    usage: "has no effect: --initial-cluster has them"),
+                    usage: "must not be those of another member in --initial-cluster"),
                 GoFlag(
                     "bump-revision", kind: .number("0"), usage: "raises the revision by this amount"
                 ),
@@ -43,9 +43,10 @@ enum Snapshot3Commands {
 
     /// The file gets its name only when it is whole, checked and durable.
     private static func save(_ context: Etcdctl3Context) async throws {
-        let (cluster, path, storage) = (
-            try context.cluster(), context.arguments[0].text, PosixStorage()
-        )
+        // etcdctl gives this command no timeout by default.
+        let pauseMax = context.flags.isSet("command-timeout") ? nil : Duration.seconds(300)
+        let cluster = try Etcdctl3Cluster(context.flags, pauseMax: pauseMax)
+        let (path, storage) = (context.arguments[0].text, PosixStorage())
         guard cluster.endpoints.count == 1 else {
             throw Etcdctl3Error(
                 "snapshot must be requested to one selected node, "
@@ -108,8 +109,23 @@ enum Snapshot3Commands {
         }
     }
 
+    /// A name that was pasted from another host would give two data dirs one member's ID.
+    private static func checkName(_ flags: PosixFlags) throws {
+        let own = flags.text("initial-advertise-peer-urls").split(separator: ",")
+        for pair in flags.text("initial-cluster").split(separator: ",") {
+            let parts = pair.split(separator: "=", maxSplits: 1)
+            guard parts.count == 2, parts[0] != flags.text("name"), own.contains(parts[1]) else {
+                continue
+            }
+            throw Etcdctl3Error(
+                "--initial-cluster gives \(parts[1]) to \(parts[0]), but --name is "
+                    + "\(flags.text("name")). Give this member's own name.")
+        }
+    }
+
     private static func restore(_ context: Etcdctl3Context) async throws {
         let (flags, storage) = (context.flags, PosixStorage())
+        try checkName(flags)
         var restoration = Restoration()
         (restoration.source, restoration.name) = (context.arguments[0].text, flags.text("name"))
         if !flags.bool("skip-hash-check"),
