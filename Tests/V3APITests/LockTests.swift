@@ -121,28 +121,32 @@ import V3Model
         try waitUntil("one contender") { try leader.range(RangeRequest(prefix: "n/")).count == 1 }
     }
 
-    /// Two calls wait with one lease. The earlier one is cancelled when the later has the lock.
-    @Test func aCallThatWasOvertakenLeavesTheLockToItsRetry() throws {
+    /// The creator's member lags, and learns of the other call's write together with the unlock.
+    @Test func aCallThatNeverWaitedKeepsItsLock() throws {
         let proxy = try PeerProxy()
         defer { proxy.stop() }
-        let (cluster, clients, link) = try proxy.startCluster()
+        let (cluster, clients, link) = try proxy.startCluster(size: 5)
         defer { withExtendedLifetime(cluster) {} }
         let (leader, slow, path) = (clients[link.to], clients[link.from], "/v3lockpb.Lock/Lock")
+        let lag = Link(from: link.to, to: (link.to + 2) % 5)
         let held: LockResponse = try leader.grpc.call(path, LockRequest(name: Self.name))
         let request = LockRequest(name: Self.name, lease: try leader.grant(7))
-        let cancelled = try slow.contend(path, request)
-        let retry = try leader.grpc.start(path, request)
-        try slow.waitForClaims(1)
+        try clients[lag.to].put("caught up")
 
-        let _: UnlockResponse = try leader.grpc.call(
-            "/v3lockpb.Lock/Unlock", UnlockRequest(key: held.key))
-        let granted: LockResponse = try next(of: retry)
-        proxy.set([link: LinkRule(.held)])
+        proxy.set([lag: LinkRule(.held)])
+        let creator = try clients[lag.to].grpc.start(path, request)
+        try leader.waitForClaims(0)
+        let cancelled = try slow.grpc.start(path, request)
+        try slow.waitForClaims(1)
+        proxy.set([lag: LinkRule(.held), link: LinkRule(.held)])
         cancelled.cancel()
         _ = try slow.range(RangeRequest(key: held.key, serializable: true))
+        let _: UnlockResponse = try leader.grpc.call(
+            "/v3lockpb.Lock/Unlock", UnlockRequest(key: held.key))
+        proxy.set([link: LinkRule(.held)])
+        let granted: LockResponse = try next(of: creator)
         proxy.set([:])
-        try slow.put("behind the write")
-        try slow.put("behind a deletion")
+        try slow.put("behind the deletion")
         #expect(try leader.range(RangeRequest(key: granted.key)).count == 1)
     }
 

@@ -4,10 +4,12 @@ import V3Model
 
 extension PeerProxy {
     /// Returns a cluster, a client of each member, and a link from a follower to the leader.
-    func startCluster(_ flags: [String] = []) throws -> (KvdCluster, [KeysClient], Link) {
+    func startCluster(size: Int = 3, _ flags: [String] = []) throws -> (
+        KvdCluster, [KeysClient], Link
+    ) {
         let cluster = try KvdCluster(
-            size: 3, extra: ["--heartbeat-interval", "20", "--election-timeout", "5000"] + flags)
-        for n in 0..<3 { try cluster.setups[n].advertise(self, as: n) }
+            size: size, extra: ["--heartbeat-interval", "20", "--election-timeout", "5000"] + flags)
+        for n in 0..<size { try cluster.setups[n].advertise(self, as: n) }
         let clients = try cluster.started().members.indices.map { try KeysClient(cluster, $0) }
         var leaderNumber = 0
         for (n, client) in clients.enumerated() {
@@ -16,6 +18,6 @@ extension PeerProxy {
             know(String(status.header.memberID, radix: 16), as: n)
             if status.leader == status.header.memberID { leaderNumber = n }
         }
-        return (cluster, clients, Link(from: (leaderNumber + 1) % 3, to: leaderNumber))
+        return (cluster, clients, Link(from: (leaderNumber + 1) % size, to: leaderNumber))
     }
 }

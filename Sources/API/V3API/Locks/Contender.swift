@@ -64,9 +64,11 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     private var caller = Caller()
     /// The create revision of the key while it stands in the queue.
     private var createdAt: Int64?
-    /// The key's last change, as far as this call knows.
+    /// This call's last write of the key.
     private var modifiedAt: Int64 = 0
-    /// Whether an earlier call made that change.
+    /// The key's last change, as far as this call knows.
+    private var seenAt: Int64 = 0
+    /// Whether another call has written the key since.
     private var isInherited = false
     private var hasWaited = false
     private var isStopped = false
@@ -152,7 +154,6 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
             revision = kv.createRevision
             isInherited = true
             if case .txn(let update) = response.responses.last { isInherited = !update.succeeded }
-            if isInherited { modifiedAt = kv.modRevision }
         }
         // An earlier call may hold the lock with this key. Only a key that waits may be deleted.
         if response.succeeded { createdAt = revision }
@@ -163,9 +164,14 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     /// Any version with the key will do: no older key can appear later.
     private func look(from revision: Int64) {
         guard let view = v3.keys(for: call) else { return }
-        guard view.find(key)?.createRevision == revision else { return finishLost() }
+        guard let kv = view.find(key), kv.createRevision == revision else { return finishLost() }
+        seenAt = kv.modRevision
         queue.findLast(before: revision, in: view, for: call, on: v3) { [self] older in
-            guard let older else { return respond(createdAt: revision, at: view.revision) }
+            guard let older else {
+                // Two calls that both wait would take the key from each other without end.
+                if seenAt != modifiedAt { isInherited = true }
+                return respond(createdAt: revision, at: view.revision)
+            }
             guard !isInherited else { return claim(createdAt: revision) }
             (createdAt, hasWaited) = (revision, true)
             watchers = [Array(older.key), key].map {
@@ -181,10 +187,7 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
         guard !isInherited || holders.contains(revision) else { return claim(createdAt: revision) }
         guard !hasWaited else {
             return v3.read(isSerializable: false, for: call) { [self] view in
-                guard let kv = view.keys.find(key), kv.createRevision == revision else {
-                    return finishLost()
-                }
-                guard kv.modRevision == modifiedAt else { return claim(createdAt: revision) }
+                guard view.keys.find(key)?.createRevision == revision else { return finishLost() }
                 hasWaited = false
                 respond(createdAt: revision, at: view.keys.revision)
             }
@@ -195,32 +198,36 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
         call.reply(request.response(header: header, key: key, createdAt: revision))
     }
 
-    /// Writes the key again, so that no other call can delete it.
+    /// Writes the key again, so that no other call can delete it. A late claim writes nothing.
     private func claim(createdAt revision: Int64) {
         let put = PutRequest(key: key, ignoreValue: true, ignoreLease: true)
         let isOldest = Compare(
             result: .greater, target: .create, key: queue.range.key,
             operand: .createRevision(revision - 1), rangeEnd: queue.range.end)
-        var txn = TxnRequest(if: key, createdAt: revision, then: .put(put))
+        let isUnchanged = Compare(target: .mod, key: key, operand: .modRevision(seenAt))
+        let write = TxnRequest(compare: [isUnchanged], success: [.put(put)])
+        var txn = TxnRequest(if: key, createdAt: revision, then: .txn(write))
         txn.success.append(.txn(TxnRequest(compare: [isOldest])))
         v3.submit(checking: txn, by: laterCaller, for: call) { [self] result in
             switch result {
             case .failure(let error): call.finish(error.ofLockService)
             case .success(let response) where response.succeeded:
-                (modifiedAt, isInherited, hasWaited) = (response.header.revision, false, false)
-                // Another call may hold the lock with the oldest key.
-                var isWaiting = false
-                if case .txn(let oldest) = response.responses.last { isWaiting = !oldest.succeeded }
-                createdAt = isWaiting ? revision : nil
-                guard call.isOpen else { return ended() }
-                if isWaiting {
-                    look(from: revision)
-                } else {
-                    respond(createdAt: revision, at: modifiedAt)
-                }
+                didClaim(response, createdAt: revision)
             case .success: if hasWaited { finishLost() } else { enqueue() }
             }
         }
+    }
+
+    private func didClaim(_ response: TxnResponse, createdAt revision: Int64) {
+        guard case .txn(let write) = response.responses.first, write.succeeded,
+            case .txn(let oldest) = response.responses.last
+        else { return call.isOpen ? look(from: revision) : () }
+        (modifiedAt, isInherited, hasWaited) = (response.header.revision, false, false)
+        // Another call may hold the lock with the oldest key.
+        createdAt = oldest.succeeded ? nil : revision
+        guard call.isOpen else { return ended() }
+        guard oldest.succeeded else { return look(from: revision) }
+        respond(createdAt: revision, at: modifiedAt)
     }
 
     private func finishLost() {
