@@ -18,11 +18,14 @@ final class Callers {
     private let authenticator: Authenticator
     private var verifier: TokenVerifier
     let passwords: PasswordChecks
+    /// Logins have a queue of their own, so that they do not wait for large ranges.
+    let signatures: LongReads
 
     init(_ v3: V3Loop) {
         (self.v3, authenticator) = (v3, v3.member.settings.authenticator)
         verifier = TokenVerifier(authenticator)
         passwords = PasswordChecks(v3, authenticator.passwords)
+        signatures = LongReads(v3)
     }
 
     /// - Parameter mayWait: false once this member has caught up for the call.

@@ -71,8 +71,7 @@ struct LoginCall {
                 Caller(username: request.name, authRevision: try users(with: hash).revision),
                 expiresAt: WallClock.unixNanoseconds / 1_000_000_000 + authenticator.lifetimeSeconds
             )
-            // The queue of long reads has a limit, and skips the calls that have ended.
-            v3.walk(keysCount: .max, for: call, { token.text(signedBy: key) }) { text in
+            v3.callers.signatures.run(for: call, { token.text(signedBy: key) }) { text in
                 guard let text else { return call.finish(Self.cannotSign) }
                 answer(token: text)
             }

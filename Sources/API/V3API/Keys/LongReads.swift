@@ -16,7 +16,7 @@ final class LongReads: V3Service {
 
     var methods: [String: Method] { [:] }
 
-    fileprivate func run<Value: Sendable>(
+    func run<Value: Sendable>(
         for call: any Call, _ work: @escaping @Sendable () throws(V3Error) -> Value,
         then: @escaping (Value) -> Void
     ) {
