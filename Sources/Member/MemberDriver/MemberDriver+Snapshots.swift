@@ -109,7 +109,9 @@ extension MemberDriver {
             let takesFiles =
                 engine.state.usesV3 || abilities[wanted.member]?.takesSnapshotFiles ?? false
             // The follower may have no memory for the keys that were deleted since.
-            if engine.hasShrunkSinceSnapshot, !engine.hasLastSnapshotFailed, engine.wantSnapshot() {
+            if engine.hasShrunkSinceSnapshot, !volume.hasSnapshotFailed,
+                !engine.hasSnapshotJustFailed, engine.wantSnapshot()
+            {
                 offers[wanted.member] = nil
                 waitingForSnapshot.append(wanted)
                 continue

@@ -841,7 +841,7 @@ extension Engine {
         snapshots.want(applied: appliedIndex, always: always)
     }
 
-    package var hasLastSnapshotFailed: Bool { snapshots.hasFailed }
+    package var hasSnapshotJustFailed: Bool { snapshots.isPausedByFailure(now: now) }
 
     /// See `SnapshotPolicy.debt`. nil unless a snapshot is being saved.
     package var snapshotDebt: Double? { snapshots.debt }

@@ -25,7 +25,7 @@ struct Snapshots {
     /// The newest file may be lost, so failures do not end the attempts.
     private var isOwed = false
     /// The last attempt has failed.
-    private(set) var hasFailed = false
+    private var hasFailed = false
     /// The last failure, in monotonic nanoseconds.
     private var failedAt: Int64?
     /// The last snapshot differed from the state when it was read back.
@@ -87,6 +87,8 @@ struct Snapshots {
         (isWanted, isOwed, progress) = (false, false, 0)
         return true
     }
+
+    func isPausedByFailure(now: Int64) -> Bool { hasFailed && !mayRetry(now: now) }
 
     private func mayRetry(now: Int64) -> Bool {
         let pause = policy.isRunningOutOfSpace ? Self.urgentRetryInterval : Self.retryInterval
