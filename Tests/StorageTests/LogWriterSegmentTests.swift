@@ -196,6 +196,29 @@ import Testing
 
     /// A full disk is reported while the reserve has room. Then the queue waits, and is saved
     /// without a restart when the disk has space again.
+    @Test func waitsForSpaceIfItsSpareFilesWereRemoved() throws {
+        let fixture = try fixture()
+        let harness = Harness(try fixture.create())
+        func spares() -> [String] {
+            ((try? fixture.storage.list(LogFixture.directory)) ?? []).filter {
+                $0.hasSuffix(".tmp")
+            }
+        }
+        for _ in 0..<7 { harness.submit() }
+        #expect(harness.calls.wait { spares().count == 2 && harness.durable == harness.submitted })
+        fixture.storage.capacityBytes = 0
+        for name in spares() { fixture.storage.loseFile("\(LogFixture.directory)/\(name)") }
+        for _ in 0..<20 { harness.submit() }
+        #expect(harness.calls.wait { harness.isFull || !harness.calls.failures.isEmpty })
+        fixture.storage.capacityBytes = nil
+        #expect(
+            harness.calls.wait {
+                harness.durable == harness.submitted || !harness.calls.failures.isEmpty
+            })
+        harness.writer.stop()
+        #expect(harness.calls.failures == [])
+    }
+
     @Test func waitsForSpace() throws {
         let fixture = try fixture()
         fixture.storage.capacityBytes = 8192 * 5

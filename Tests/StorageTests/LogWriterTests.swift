@@ -235,4 +235,26 @@ import Testing
         fixture.storage.crash()
         #expect(try fixture.read().lastIndex >= last)
     }
+
+    @Test func aBacklogKeepsNoBatchThatIsWritten() throws {
+        let fixture = try LogFixture(seed: 1, segmentBytes: 64 << 20)
+        let wal = try fixture.create()
+        let calls = Calls()
+        let mayWrite = Mutex(0)
+        let syncCount = Atomic(0)
+        fixture.storage.observeCalls(seed: 1) { call, _ in
+            guard call.operation == .sync, call.path.hasSuffix(".wal") else { return }
+            let number = syncCount.add(1, ordering: .relaxed).newValue
+            _ = calls.wait { mayWrite.withLock { $0 >= number } }
+        }
+        let writer = writer(wal, calls)
+        writer.submit(batch(1))
+        #expect(calls.wait { syncCount.load(ordering: .relaxed) == 1 })
+        for i in 2...25 as ClosedRange<UInt64> { writer.submit(batch(i, bytes: 1 << 20)) }
+        mayWrite.withLock { $0 = 1 }
+        #expect(calls.wait { syncCount.load(ordering: .relaxed) == 2 })
+        #expect(writer.queue.withLock { $0.batches.count } <= 9)
+        mayWrite.withLock { $0 = .max }
+        writer.stop()
+    }
 }

@@ -429,6 +429,14 @@ import Testing
     }
 
     /// A release that fails in the middle leaves no gap, and the next one continues.
+    @Test func aMissingSegmentHoldsUpNoRelease() throws {
+        let (fixture, wal) = try severalSegments { $0.segmentFilesMax = 1 }
+        try fixture.storage.remove("\(LogFixture.directory)/\(try #require(names(fixture).first))")
+        wal.release(through: wal.lastIndex)
+        wal.released(try #require(wal.nextRelease()).run())
+        #expect(try names(fixture).count == 1)
+    }
+
     @Test func failedReleaseLeavesNoGap() throws {
         var call = 1
         var isThrough = false

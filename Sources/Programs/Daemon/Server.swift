@@ -247,7 +247,7 @@ final class Server: Sendable {
         let (loop, bound) = (node.eventLoop, NIOLoopBound(node, eventLoop: node.eventLoop))
         // Nothing else uses it: the start hands it over here.
         nonisolated(unsafe) let wal = start.wal
-        return LogWriter(
+        let writer = LogWriter(
             wal: wal, voteRecord: start.vote, reportsUnsyncedBatches: false,
             onDurable: { [signal = node.io.syncSignal] sequence in
                 guard !signal.offer(sequence) else { return }
@@ -259,6 +259,10 @@ final class Server: Sendable {
                 ended.set(.failed)
             },
             onEvent: { event in loop.execute { bound.value.take(event) } })
+        writer.reportReleaseFailures {
+            Logger(label: "wal").error("the log grows, because old segments remain: \($0)")
+        }
+        return writer
     }
 
     private static func transportConfiguration(

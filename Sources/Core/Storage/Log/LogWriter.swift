@@ -17,8 +17,6 @@ import Synchronization
 public final class LogWriter<IO: FileStorage>: Sendable {
     struct Queue {
         var batches: [LogBatch] = []
-        /// Index of the first batch that still waits.
-        var taken = 0
         var bytes = 0
         var isStopping = false
         var isDead = false
@@ -36,6 +34,7 @@ public final class LogWriter<IO: FileStorage>: Sendable {
     let onFailure: @Sendable (WALError) -> Void
     let onEvent: @Sendable (LogEvent) -> Void
     private let thread = Mutex<WorkerThread?>(nil)
+    let onReleaseFailure = Mutex<@Sendable (StorageError) -> Void>({ _ in })
 
     /// Starts the thread, which takes over `wal` and `voteRecord`. A new term or vote is durable in
     /// both before `onDurable` reports it.
@@ -60,6 +59,11 @@ public final class LogWriter<IO: FileStorage>: Sendable {
             LogWriterLoop(self, wal, voteRecord).run()
         }
         thread.withLock { $0 = started }
+    }
+
+    /// Tells `body` why released segments remain. The next release tries again.
+    package func reportReleaseFailures(to body: @escaping @Sendable (StorageError) -> Void) {
+        onReleaseFailure.withLock { $0 = body }
     }
 
     /// Queues a batch. Costs a lock, and a system call if the thread sleeps.

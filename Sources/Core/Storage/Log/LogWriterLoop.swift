@@ -104,7 +104,7 @@ final class LogWriterLoop<IO: FileStorage> {
     private func nextWork() -> Work {
         writer.queue.wait(upTo: quietTime, orElse: .timeout) { queue in
             if queue.hasUpdates { return .updates }
-            guard queue.taken < queue.batches.count else {
+            guard !queue.batches.isEmpty else {
                 return queue.isStopping ? .stop : nil
             }
             return Self.takeGroup(&queue)
@@ -120,24 +120,20 @@ final class LogWriterLoop<IO: FileStorage> {
 
     /// Removes as many queued batches as fit into one group.
     private static func takeGroup(_ queue: inout LogWriter<IO>.Queue) -> Work {
-        if queue.taken == 0, queue.bytes <= groupBytesMax {
+        if queue.bytes <= groupBytesMax {
             let batches = queue.batches
             queue.batches = []
             queue.batches.reserveCapacity(batches.count)
             return .group(batches, bytes: batches.reduce(0) { $0 + $1.sizeBytes })
         }
         var bytes = 0
-        var end = queue.taken
+        var end = 0
         while end < queue.batches.count, bytes == 0 || bytes < groupBytesMax {
             bytes += queue.batches[end].sizeBytes
             end += 1
         }
-        let batches = Array(queue.batches[queue.taken..<end])
-        queue.taken = end
-        if end == queue.batches.count {
-            queue.batches = []
-            queue.taken = 0
-        }
+        let batches = Array(queue.batches[..<end])
+        queue.batches.removeFirst(end)
         return .group(batches, bytes: bytes)
     }
 

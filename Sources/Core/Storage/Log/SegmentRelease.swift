@@ -31,13 +31,16 @@ public struct SegmentRelease<IO: FileStorage>: Sendable {
         do throws(StorageError) {
             for segment in segments {
                 let path = "\(directory)/\(segment)"
-                let isRecycled = recycledCount < recycledMax ? try isWorthIt(path) : false
+                // An operator may have removed it, which must not hold up all later ones.
+                let isThere = try storage.kind(of: path) != nil
+                let isRecycled =
+                    isThere && recycledCount < recycledMax ? try isWorthIt(path) : false
                 let target =
                     "\(directory)/\(WALSegmentName.hexDigits(segment.sequence))"
                     + Self.recycledSuffix
                 if isRecycled {
                     try storage.rename(path, to: target)
-                } else {
+                } else if isThere {
                     try storage.remove(path)
                 }
                 outcome.gone.append((segment, nil))

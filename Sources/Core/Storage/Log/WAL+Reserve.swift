@@ -43,6 +43,11 @@ extension WAL {
     /// Returns the reserve as the next segment, or nil if there is none.
     func takeReserve(_ error: StorageError) throws(WALError) -> PreparedSegment<IO>? {
         guard reserve == .ready else { return nil }
+        // An operator who is short of space may have removed it.
+        guard (try? storage.kind(of: reservePath)) != nil else {
+            (reserve, lentBytes) = (.missing, 0)
+            return nil
+        }
         (reserve, lentBytes) = (.taken, 0)
         noteOutOfSpace?(error)
         return try attempt { () throws(StorageError) in

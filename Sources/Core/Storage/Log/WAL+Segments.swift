@@ -136,7 +136,7 @@ extension WAL {
         while true {
             if case .done(let segment) = preparation {
                 preparation = .none
-                return segment
+                if (try? segment.file.isAtPath()) != false { return segment }
             }
             // The preparation is late. Filling the file with zeros would take too long now.
             let preparation = makePreparation(writesZeros: false)
