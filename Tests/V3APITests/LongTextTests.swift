@@ -117,4 +117,19 @@ import V3Model
             #expect(text.utf8.split(separator: 10).allSatisfy { $0.count < 4000 })
         }
     }
+
+    @Test func aSnapshotThatItsClientEndsLeavesOneLine() throws {
+        let folder = try TemporaryDirectory()
+        let server = try KeysCluster(["--audit-log", folder.path("audit")])
+        for number in 0..<20 {
+            try server.keys.put("\(number)", Array(repeating: 1, count: 1 << 20))
+        }
+        let call = try server.keys.grpc.start("/etcdserverpb.Maintenance/Snapshot", EmptyMessage())
+        _ = try call.receiveBytes()
+        call.cancel()
+        try server.keys.grpc.ping()
+        server.cluster.members[0]?.stop(SIGTERM)
+        let lines = try String(contentsOfFile: folder.path("audit"), encoding: .utf8)
+        #expect(lines.ranges(of: "Snapshot").count == 1)
+    }
 }

@@ -148,7 +148,12 @@ package final class V3Loop {
 
     private func submit(_ entry: V3Entry, for plain: Waiter) {
         let waiter =
-            audit.map { Waiter.audited(plain, AuditedWrite(entry, plain.call as? AuditedCall, $0)) }
+            audit.map {
+                Waiter.audited(
+                    plain,
+                    AuditedWrite(
+                        entry, plain.call as? AuditedCall, $0, isAuthOn: outline.users.isEnabled))
+            }
             ?? plain
         let proposal = Proposal(.v3(entry))
         guard proposal.v3BytesCount <= member.settings.requestBytesMax else {

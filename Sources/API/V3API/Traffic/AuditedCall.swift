@@ -42,6 +42,12 @@ final class AuditedCall: Call {
             address: call.metadata.address, action: method)
     }
 
+    /// A cancellation or a deadline ends the inner call without `finish`.
+    deinit {
+        guard !isLogged, Self.alwaysLogged.contains(record.action) else { return }
+        log.write(record, result: "unknown: the client has left")
+    }
+
     /// Notes who calls, and for which keys.
     func describe(_ request: some WireMessage, by caller: Result<Caller, V3Error>) {
         record.user = try? caller.get().username
@@ -92,12 +98,12 @@ final class AuditedCall: Call {
     }
 
     func finish(_ status: CallStatus) {
-        if isOpen, !isLogged {
-            if Self.isRefusal(code: status.code, message: status.message) {
-                log.write(record, result: "refused")
-            } else if Self.alwaysLogged.contains(record.action) {
-                log.write(record, result: status.code == 0 ? "ok" : status.message)
-            }
+        if !isLogged, isOpen, Self.isRefusal(code: status.code, message: status.message) {
+            log.write(record, result: "refused")
+            isLogged = true
+        } else if !isLogged, Self.alwaysLogged.contains(record.action) {
+            log.write(record, result: status.code == 0 ? "ok" : status.message)
+            isLogged = true
         }
         call.finish(status)
     }

@@ -10,11 +10,13 @@ struct AuditedWrite {
     private let call: AuditedCall?
     private let command: V3Command
     private var base: AuditRecord
+    private let lacksUser: Bool
 
     private static let rejectedRecordsMax = 16
 
     /// - Parameter call: nil if the member acts for a client that has left.
-    init(_ entry: V3Entry, _ call: AuditedCall?, _ log: AuditLog) {
+    init(_ entry: V3Entry, _ call: AuditedCall?, _ log: AuditLog, isAuthOn: Bool) {
+        lacksUser = isAuthOn && entry.header.username.isEmpty
         (self.log, self.call, command) = (log, call, entry.command)
         base = AuditRecord(
             api: 3, user: entry.header.username, commonName: call?.record.commonName,
@@ -33,8 +35,8 @@ struct AuditedWrite {
         case .failure(let error):
             let isRefusal = AuditedCall.isRefusal(code: error.code, message: error.message)
             text = isRefusal ? "refused" : error.message
-            // After these codes the entry may still be applied.
-            isRejected = ![1, 4, 14].contains(error.code)
+            // After these codes a user's entry may still be applied.
+            isRejected = lacksUser || ![1, 4, 14].contains(error.code)
         }
         let all = records(response, isRefused: text == "refused")
         for record in isRejected ? Self.cut(all) : all { log.write(record, result: text) }
