@@ -53,6 +53,15 @@ import Testing
         #expect(text.contains(#""from":1000,"to":11000"#), "\(text)")
     }
 
+    @Test func theWritesAfterAStepOfTheClockShareOneSpan() {
+        var times = WriteTimes()
+        for (revision, now) in zip(1..., [1000, 86_400_000, 20_000, 30_000] as [Int64]) {
+            times.note(storeIndex: 1, revision: Int64(revision), now: now)
+        }
+        let text = String(decoding: times.document(query: "api=3&of=2").body, as: UTF8.self)
+        #expect(text.contains(#""last":4,"from":1000,"to":86400000"#), "\(text)")
+    }
+
     @Test func timesStayExactEnoughInBoundedMemory() throws {
         var times = WriteTimes()
         let count: Int64 = 20_000

@@ -22,7 +22,12 @@ package struct WriteTimes: Sendable {
             // A store goes back if another history replaces it.
             while let newest = spans.last, newest.last >= span.last { spans.removeLast() }
             let to = max(span.to, spans.last?.to ?? 0)
-            spans.append(Span(last: span.last, from: min(span.from, to), to: to))
+            // The clock has gone back. Either time may be wrong, so one span covers both.
+            var from = min(span.from, span.to)
+            while let newest = spans.last, newest.to - WriteTimes.catchUp > span.to {
+                from = min(from, spans.removeLast().from)
+            }
+            spans.append(Span(last: span.last, from: from, to: to))
             seenAt = to
             if spans.count > countMax { thin(now: to) }
         }

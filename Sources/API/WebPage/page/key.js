@@ -98,8 +98,8 @@ export class KeyView {
 }
 
 /**
- * Compares and swaps. Returns nothing, or the node if it has another value by now and was left
- * alone.
+ * Compares and swaps. Returns nothing, or the node if another client has changed more than its
+ * time to live.
  */
 async function changeUnlessOther(node, change) {
   for (let index = node.modifiedIndex; ;) {
@@ -110,7 +110,9 @@ async function changeUnlessOther(node, change) {
       if (error.code !== compareFailed) throw error;
     }
     const current = (await read(node.key)).node;
-    if (current.value !== node.value) return current;
+    const isSame = current.value === node.value && current.createdIndex === node.createdIndex
+      && Boolean(current.expiration) === Boolean(node.expiration);
+    if (!isSame) return current;
     // Perhaps only the TTL was renewed.
     index = current.modifiedIndex;
   }
