@@ -225,4 +225,19 @@ import Testing
         try start()
         #expect(try counts() == ["a": 5])
     }
+
+    /// No segment has its name between the two steps of a replacement.
+    @Test func aHalfReplacedLogIsAMemberBesideItsCopy() throws {
+        try start()
+        try put("k", count: 1)
+        stop()
+        try shell(
+            """
+            cd m1.etcd; mkdir before-recovery-1; cp -r member before-recovery-1; cd member/wal
+            for file in *.wal; do mv $file $file.new; done; touch REPLACE.damaged-1
+            """)
+        try start()
+        let range = try cluster.client(0).json("POST", "/v3/kv/range", #"{"key":"azA="}"#)
+        #expect(range.json["kvs"] != nil)
+    }
 }

@@ -158,9 +158,9 @@ package struct MemberStart<Disk: FileStorage> {
         (snapshotStateBytes, replayed) = (recovery.snapshotStateBytes, recovery.replayed)
         (self.isRestart, isRejoining) = (isRestart, recovery.isRejoining)
         (isFounding, claim) = (recovery.isFounding, recovery.claim)
-        isForced = options.forcesNewCluster
+        isForced = recovery.isForced
         isFenced = try directory.keepsFence(
-            beginsHistory: recovery.claim.stage != .settled || options.forcesNewCluster)
+            beginsHistory: recovery.claim.stage != .settled || recovery.isForced)
         wantsSnapshot = isRestart && !recovery.hasOwnSnapshot && recovery.isEtcds
         let verb = isRestart ? "restarting" : "starting"
         let commit = isRestart ? " at commit index \(log.hardState.commit)" : ""

@@ -131,7 +131,9 @@ package struct LogSearch {
     // MARK: Directories
 
     private func holdsLog(_ path: String) -> Bool {
-        names(in: path).contains { WALSegmentName($0) != nil }
+        // A start finishes a replacement, during which no segment may have its name.
+        let marker = LogReplacement<PosixStorage>.markerPrefix
+        return names(in: path).contains { WALSegmentName($0) != nil || $0.hasPrefix(marker) }
     }
 
     private func isDirectory(_ path: String) -> Bool {

@@ -24,20 +24,22 @@ extension Recovery {
         if hardState.term < lastTerm { (hardState.term, hardState.vote) = (lastTerm, .none) }
         let members = ForcedCluster.members(base.confState.members, after: kept)
         let added = ForcedCluster.entries(
-            own: metadata.memberID, members: members,
+            own: metadata.memberID, asLearner: state.membership.learner(metadata.memberID),
+            members: members,
             learners: ForcedCluster.learners(
                 state.membership.learners.map(\.id), after: kept),
             term: hardState.term, lastIndex: commit)
         hardState.commit = commit + UInt64(added.count)
-        // The new log can end before the last entry that this member had applied.
-        try RecoveryError.disk { () throws(StorageError) in
-            try AppliedIndexFile(directory, of: metadata.memberID).write(0)
-        }
         do throws(WALError) {
             try wal.append(hardState: hardState, entries: added)
             try wal.sync()
         } catch {
             throw RecoveryError("etcdmain", "\(error)", storage: error.storage)
+        }
+        // The new log can end before the last entry that this member had applied. Until the
+        // others are removed, that index keeps it from voting among them.
+        try RecoveryError.disk { () throws(StorageError) in
+            try AppliedIndexFile(directory, of: metadata.memberID).write(0)
         }
         (log.entries, log.hardState, log.lastIndex) = (kept + added, hardState, hardState.commit)
         log.lastTerm = log.entries.last?.term ?? base.term

@@ -30,6 +30,8 @@ package struct Recovery<IO: FileStorage> {
     package internal(set) var needsStateTransfer = false
     /// Whether this start writes the first entries of a new cluster.
     package let isFounding: Bool
+    /// Whether this start has made the member a cluster of its own.
+    package internal(set) var isForced = false
     /// Whether the snapshot is one of kvd's.
     package internal(set) var hasOwnSnapshot: Bool
     /// As `HistoryFile` has it. The state may know more of the history.
@@ -143,18 +145,33 @@ package struct Recovery<IO: FileStorage> {
         _ options: Options
     ) throws(RecoveryError) {
         for note in log.report.notes(lastIndex: log.lastIndex) { options.walLog.warning("\(note)") }
-        // The log can reach their index and term by other entries, if it is an earlier copy.
-        try SnapshotDirectory(directory.snapPath, storage: directory.storage)
-            .setAside(passedOver, because: "the log does not contain it", options.logger)
+        let isNew = log.lastIndex == 0 && snapshot.index == 0 && !isRejoining && !isImport
+        // A founding can be refused, and then leaves the snapshots to a forced start.
+        if !isFounding { try setAsidePassedOver(directory, options) }
         try recallHistory(restored: restored, directory, options)
         if isImport { try saveImport(directory, options) }
         try bindClaim(to: restored)
         if isFounding {
             try writeFirstEntries(firstMembers)
             try log.checkNothingIsMissing(in: directory)
+            try setAsidePassedOver(directory, options)
         }
-        if options.forcesNewCluster { try forceNewCluster(in: directory, options) }
+        isForced = options.forcesNewCluster && !isNew
+        if isForced {
+            try forceNewCluster(in: directory, options)
+        } else if options.forcesNewCluster {
+            options.logger.error(
+                "--force-new-cluster has no effect: this member has no data. Remove the flag")
+        }
         recallVote()
+    }
+
+    /// The log can reach their index and term by other entries, if it is an earlier copy.
+    private func setAsidePassedOver(_ directory: DataDirectory<IO>, _ options: Options)
+        throws(RecoveryError)
+    {
+        try SnapshotDirectory(directory.snapPath, storage: directory.storage)
+            .setAside(passedOver, because: "the log does not contain it", options.logger)
     }
 
     mutating func take(_ replay: StreamedReplay, _ options: Options) {

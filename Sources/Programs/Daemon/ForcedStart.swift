@@ -71,8 +71,9 @@ struct ForcedStart {
             throw StartError("etcdmain", "\(error)")
         }
         guard let preview,
-            preview.membership[preview.identity.memberID]?.peerURLs.contains(
-                where: ownURLs.contains) == true
+            let own = preview.membership.listed.first(where: { $0.id == preview.identity.memberID }
+            ),
+            own.peerURLs.contains(where: ownURLs.contains)
         else {
             return nil
         }
@@ -94,7 +95,8 @@ struct ForcedStart {
             }
         }
         let running = answering + listening
-        guard running > 0, 2 * (running + 1) > voters.count + 1 else { return nil }
+        let ownVote = preview.membership[own.id] == nil ? 0 : 1
+        guard running > 0, 2 * (running + ownVote) > voters.count + ownVote else { return nil }
         let count = "\(running) of the \(voters.count) other members"
         guard listening > 0 else { return "the cluster has a quorum, as \(count) answer" }
         return "the cluster may have a quorum, as the peer URLs of \(count) accept connections. "

@@ -69,7 +69,12 @@ struct MemberStartup {
         var startup = MemberStartup(
             configuration: configuration, directory: directory, inquiry: inquiry)
         let start = try MemberStart.run(directory, options, &startup)
-        try StartError.catching { () throws(StorageError) in try forced.remember() }
+        try StartError.catching { () throws(StorageError) in
+            // The others are removed by now, and only a running member passes on its new history.
+            do throws(StorageError) { try forced.remember() } catch {
+                guard error.isOutOfSpace else { throw error }
+            }
+        }
         RunNote(directory.path, storage: directory.storage).advance()
         if start.log.lastIndex > 0, !start.isRejoining {
             if !start.isFounding { startup.noteDiscoveryIgnored() }

@@ -19,10 +19,12 @@ package enum ForcedCluster {
     /// - Parameters:
     ///   - own: this member. If it is not in `members`, as in a backup, it is added with etcd's
     ///     default peer URLs, which the operator should update.
+    ///   - asLearner: this member, if it is a learner. It keeps its peer URLs.
     ///   - members: Raft's members as of `lastIndex`.
     ///   - learners: the learners as of `lastIndex`. They are removed, too.
     package static func entries(
-        own: MemberID, members: [MemberID], learners: [MemberID] = [], term: UInt64,
+        own: MemberID, asLearner: Member? = nil, members: [MemberID], learners: [MemberID] = [],
+        term: UInt64,
         lastIndex: UInt64
     ) -> [Entry] {
         var entries: [Entry] = []
@@ -40,9 +42,12 @@ package enum ForcedCluster {
         for id in members.sorted() where id != own {
             append(ConfChange(kind: .remove, member: id))
         }
-        if !members.contains(own) {
-            let member = Member(
-                id: own, peerURLs: ["http://localhost:2380", "http://localhost:7001"], name: "")
+        guard !members.contains(own) else { return entries }
+        if asLearner?.isEtcdLearner == true {
+            append(.promoting(own))
+        } else {
+            let urls = asLearner?.peerURLs ?? ["http://localhost:2380", "http://localhost:7001"]
+            let member = Member(id: own, peerURLs: urls, name: "")
             append(ConfChange(kind: .add, member: own, context: MemberJSON.context(member)))
         }
         return entries

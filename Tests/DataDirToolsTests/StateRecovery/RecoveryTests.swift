@@ -64,6 +64,17 @@ import Testing
         #expect(try !Recovery.start(directory, options).isFounding)
     }
 
+    @Test func aRefusedFoundingLeavesTheSnapshots() throws {
+        let directory = try DataDirectory.open("/data", storage: storage)
+        try writeSnapshot(20, term: 2, in: directory)
+        try WAL.create(
+            in: directory.walPath, storage: storage, metadata: Self.ids, options: options.wal
+        ).close()
+        try AppliedIndexFile(directory, of: Self.ids.memberID).write(20)
+        #expect(throws: RecoveryError.self) { _ = try Recovery.start(directory, options) }
+        #expect(try SnapshotDirectory(directory.snapPath, storage: storage).list().count == 1)
+    }
+
     /// A member can acknowledge writes before it writes its mark. One that crashes right after it
     /// has settled leaves the same notes, but its own log.
     @Test(arguments: [false, true])

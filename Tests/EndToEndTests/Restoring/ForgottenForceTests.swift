@@ -46,4 +46,48 @@ import Testing
         defer { cluster.killNine(1) }
         #expect(try restart(isForced: true) == 2)
     }
+
+    private func memberCount(of cluster: KvdCluster, at n: Int) throws -> Int? {
+        try waitUntil("a write") {
+            (try? cluster.client(n).request("PUT", "/v2/keys/k"))?.status ?? 500 < 300
+        }
+        return (try cluster.client(n).request("GET", "/v2/members").json["members"] as? [Any])?
+            .count
+    }
+
+    @Test func foundersStayOneCluster() throws {
+        let new = try KvdCluster(size: 2, extra: ["--force-new-cluster"])
+        for n in 0..<2 { try new.start(n) }
+        #expect(try memberCount(of: new, at: 0) == 2)
+    }
+
+    @Test func aNewMemberJoins() throws {
+        try cluster.prepareMember()
+        let urls = #"{"peerURLs":["http://127.0.0.1:\#(cluster.peerPorts[2])"]}"#
+        try #require(try cluster.client(0).json("POST", "/v2/members", urls).status == 201)
+        try cluster.start(2, .existing(cluster.setups), adding: ["--force-new-cluster"])
+        #expect(try memberCount(of: cluster, at: 2) == 3)
+    }
+
+    @Test func aLearnerStaysBesideAQuorumAndKeepsItsURLWithoutOne() throws {
+        try cluster.prepareMember()
+        let url = "http://127.0.0.1:\(cluster.peerPorts[2])"
+        let learner = #"{"peerURLs":["\#(url)"],"isLearner":true}"#
+        try #require(
+            try cluster.client(0).json("POST", "/v3/cluster/member/add", learner).status == 200)
+        func start(isForced: Bool) throws {
+            cluster.members[2]?.stop(SIGTERM)
+            try cluster.start(
+                2, .existing(cluster.setups), adding: isForced ? ["--force-new-cluster"] : [])
+            try cluster.members[2]?.waitReady()
+        }
+        try start(isForced: false)
+        try start(isForced: true)
+        try #require(cluster.members[2]?.log.contains("has no effect") == true)
+        try start(isForced: false)
+        for n in 0..<2 { cluster.killNine(n) }
+        try start(isForced: true)
+        #expect(try memberCount(of: cluster, at: 2) == 1)
+        #expect(try cluster.client(2).request("GET", "/v2/members").text.contains(url))
+    }
 }

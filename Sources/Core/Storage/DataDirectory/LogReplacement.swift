@@ -11,7 +11,7 @@ package import StorageIO
 ///     X.wal ──▶ X.wal.TAG              the old segments, while the first new one has its suffix
 ///     X.wal.new ──▶ X.wal              the new segments, oldest first; then the marker goes
 package struct LogReplacement<IO: FileStorage> {
-    private static var markerPrefix: String { "REPLACE." }
+    package static var markerPrefix: String { "REPLACE." }
     private static var newSuffix: String { ".new" }
 
     private let directory: String
