@@ -71,7 +71,14 @@ import Testing
             in: directory.walPath, storage: storage, metadata: Self.ids, options: options.wal
         ).close()
         try AppliedIndexFile(directory, of: Self.ids.memberID).write(20)
-        #expect(throws: RecoveryError.self) { _ = try Recovery.start(directory, options) }
+        let founder = Member(id: Self.ids.memberID, peerURLs: ["http://127.0.0.1:2380"])
+        #expect(throws: RecoveryError.self) {
+            _ = try Recovery.run(directory, options) { _ throws(RecoveryError) in
+                [founder]
+            } failure: {
+                $0
+            }
+        }
         #expect(try SnapshotDirectory(directory.snapPath, storage: storage).list().count == 1)
     }
 
