@@ -72,82 +72,94 @@ import V3Model
         #expect(try first.range(RangeRequest(key: retry.key)).count == 1)
     }
 
+    /// A cluster with a slow follower, in which another lease holds the lock.
+    private struct Race {
+        let proxy: PeerProxy
+        let clients: [KeysClient]
+        /// From the slow follower to the leader.
+        let link: Link
+        let held: LockResponse
+        let request: LockRequest
+        let path = "/v3lockpb.Lock/Lock"
+
+        var leader: KeysClient { clients[link.to] }
+        var slow: KeysClient { clients[link.from] }
+        var count: Int64 { get throws { try leader.range(RangeRequest(prefix: "n/")).count } }
+
+        static func run(size: Int = 3, _ body: (Race) throws -> Void) throws {
+            let proxy = try PeerProxy()
+            defer { proxy.stop() }
+            let (cluster, clients, link) = try proxy.startCluster(size: size)
+            let leader = clients[link.to]
+            let race = try Race(
+                proxy: proxy, clients: clients, link: link,
+                held: leader.grpc.call("/v3lockpb.Lock/Lock", LockRequest(name: name)),
+                request: LockRequest(name: name, lease: leader.grant(7)))
+            try withExtendedLifetime(cluster) { try body(race) }
+        }
+
+        /// Cancels a call of the slow follower. Its deletion waits on the link.
+        func cancelLate(_ call: GRPCStream, holding others: [Link: LinkRule] = [:]) throws {
+            proxy.set(others.merging([link: LinkRule(.held)]) { $1 })
+            call.cancel()
+            _ = try slow.range(RangeRequest(key: held.key, serializable: true))
+        }
+
+        func unlock() throws {
+            let _: UnlockResponse = try leader.grpc.call(
+                "/v3lockpb.Lock/Unlock", UnlockRequest(key: held.key))
+        }
+
+        func deliverDeletion() throws {
+            proxy.set([:])
+            try slow.put("behind the deletion")
+        }
+    }
+
     /// Two calls wait with one lease. The deletion of the later one arrives after the unlock.
     @Test func aCancelledCallDoesNotTakeTheLockFromTheKeysCreator() throws {
-        let proxy = try PeerProxy()
-        defer { proxy.stop() }
-        let (cluster, clients, link) = try proxy.startCluster()
-        defer { withExtendedLifetime(cluster) {} }
-        let (leader, slow, path) = (clients[link.to], clients[link.from], "/v3lockpb.Lock/Lock")
-        let held: LockResponse = try leader.grpc.call(path, LockRequest(name: Self.name))
-        let request = LockRequest(name: Self.name, lease: try leader.grant(7))
-        let creator = try leader.contend(path, request)
-        let cancelled = try slow.grpc.open(path)
-        try cancelled.send(request)
-        cancelled.closeSending()
-        try slow.waitForClaims(1)
-
-        proxy.set([link: LinkRule(.held)])
-        cancelled.cancel()
-        _ = try slow.range(RangeRequest(key: held.key, serializable: true))
-        let _: UnlockResponse = try leader.grpc.call(
-            "/v3lockpb.Lock/Unlock", UnlockRequest(key: held.key))
-        let granted: LockResponse = try next(of: creator)
-        proxy.set([:])
-        try slow.put("behind the deletion")
-        #expect(try leader.range(RangeRequest(key: granted.key)).count == 1)
+        try Race.run { race in
+            let creator = try race.leader.contend(race.path, race.request)
+            let cancelled = try race.slow.grpc.start(race.path, race.request)
+            try race.slow.waitForClaims(1)
+            try race.cancelLate(cancelled)
+            try race.unlock()
+            let _: LockResponse = try next(of: creator)
+            try race.deliverDeletion()
+            #expect(try race.count == 1)
+        }
     }
 
     /// The retry keeps the place, and leaves it when it is cancelled too.
     @Test func aLateDeletionLeavesTheKeyToARetryThatWaits() throws {
-        let proxy = try PeerProxy()
-        defer { proxy.stop() }
-        let (cluster, clients, link) = try proxy.startCluster()
-        defer { withExtendedLifetime(cluster) {} }
-        let (leader, slow, path) = (clients[link.to], clients[link.from], "/v3lockpb.Lock/Lock")
-        let held: LockResponse = try leader.grpc.call(path, LockRequest(name: Self.name))
-        let request = LockRequest(name: Self.name, lease: try leader.grant(7))
-        let cancelled = try slow.contend(path, request)
-
-        proxy.set([link: LinkRule(.held)])
-        cancelled.cancel()
-        _ = try slow.range(RangeRequest(key: held.key, serializable: true))
-        let retry = try leader.grpc.start(path, request)
-        try leader.waitForClaims(1)
-        proxy.set([:])
-        try slow.put("behind the deletion")
-        #expect(try leader.range(RangeRequest(prefix: "n/")).count == 2)
-        retry.cancel()
-        try waitUntil("one contender") { try leader.range(RangeRequest(prefix: "n/")).count == 1 }
+        try Race.run { race in
+            try race.cancelLate(race.slow.contend(race.path, race.request))
+            let retry = try race.leader.grpc.start(race.path, race.request)
+            try race.leader.waitForClaims(1)
+            try race.deliverDeletion()
+            #expect(try race.count == 2)
+            retry.cancel()
+            try waitUntil("one contender") { try race.count == 1 }
+        }
     }
 
     /// The creator's member lags, and learns of the other call's write together with the unlock.
     @Test func aCallThatNeverWaitedKeepsItsLock() throws {
-        let proxy = try PeerProxy()
-        defer { proxy.stop() }
-        let (cluster, clients, link) = try proxy.startCluster(size: 5)
-        defer { withExtendedLifetime(cluster) {} }
-        let (leader, slow, path) = (clients[link.to], clients[link.from], "/v3lockpb.Lock/Lock")
-        let lag = Link(from: link.to, to: (link.to + 2) % 5)
-        let held: LockResponse = try leader.grpc.call(path, LockRequest(name: Self.name))
-        let request = LockRequest(name: Self.name, lease: try leader.grant(7))
-        try clients[lag.to].put("caught up")
-
-        proxy.set([lag: LinkRule(.held)])
-        let creator = try clients[lag.to].grpc.start(path, request)
-        try leader.waitForClaims(0)
-        let cancelled = try slow.grpc.start(path, request)
-        try slow.waitForClaims(1)
-        proxy.set([lag: LinkRule(.held), link: LinkRule(.held)])
-        cancelled.cancel()
-        _ = try slow.range(RangeRequest(key: held.key, serializable: true))
-        let _: UnlockResponse = try leader.grpc.call(
-            "/v3lockpb.Lock/Unlock", UnlockRequest(key: held.key))
-        proxy.set([link: LinkRule(.held)])
-        let granted: LockResponse = try next(of: creator)
-        proxy.set([:])
-        try slow.put("behind the deletion")
-        #expect(try leader.range(RangeRequest(key: granted.key)).count == 1)
+        try Race.run(size: 5) { race in
+            let lag = Link(from: race.link.to, to: (race.link.to + 2) % 5)
+            try race.clients[lag.to].put("caught up")
+            race.proxy.set([lag: LinkRule(.held)])
+            let creator = try race.clients[lag.to].grpc.start(race.path, race.request)
+            try race.leader.waitForClaims(0)
+            let cancelled = try race.slow.grpc.start(race.path, race.request)
+            try race.slow.waitForClaims(1)
+            try race.cancelLate(cancelled, holding: [lag: LinkRule(.held)])
+            try race.unlock()
+            race.proxy.set([race.link: LinkRule(.held)])
+            let _: LockResponse = try next(of: creator)
+            try race.deliverDeletion()
+            #expect(try race.count == 1)
+        }
     }
 
     /// etcd's client contends with such a transaction. Its answer is written after its handler.

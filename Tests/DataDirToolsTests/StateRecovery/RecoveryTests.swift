@@ -51,11 +51,7 @@ import Testing
 
     /// A restore was interrupted, or a new member was killed while it took its leader's snapshot.
     @Test func anEmptyLogBesideASnapshotFoundsNoCluster() throws {
-        let directory = try DataDirectory.open("/data", storage: storage)
-        try writeSnapshot(20, term: 2, in: directory)
-        try WAL.create(
-            in: directory.walPath, storage: storage, metadata: Self.ids, options: options.wal
-        ).close()
+        let directory = try emptyLogBesideASnapshot()
         let error = #expect(throws: RecoveryError.self) {
             _ = try Recovery.start(directory, options)
         }
@@ -64,12 +60,17 @@ import Testing
         #expect(try !Recovery.start(directory, options).isFounding)
     }
 
-    @Test func aRefusedFoundingLeavesTheSnapshots() throws {
+    private func emptyLogBesideASnapshot() throws -> DataDirectory<SimulatedStorage> {
         let directory = try DataDirectory.open("/data", storage: storage)
         try writeSnapshot(20, term: 2, in: directory)
         try WAL.create(
             in: directory.walPath, storage: storage, metadata: Self.ids, options: options.wal
         ).close()
+        return directory
+    }
+
+    @Test func aRefusedFoundingLeavesTheSnapshots() throws {
+        let directory = try emptyLogBesideASnapshot()
         try AppliedIndexFile(directory, of: Self.ids.memberID).write(20)
         let founder = Member(id: Self.ids.memberID, peerURLs: ["http://127.0.0.1:2380"])
         #expect(throws: RecoveryError.self) {
