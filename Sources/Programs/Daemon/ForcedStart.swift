@@ -70,11 +70,8 @@ struct ForcedStart {
         } catch {
             throw StartError("etcdmain", "\(error)")
         }
-        guard let preview,
-            let own = preview.membership.listed.first(where: { $0.id == preview.identity.memberID }
-            ),
-            own.peerURLs.contains(where: ownURLs.contains)
-        else {
+        let own = preview?.membership.listed.first { $0.id == preview?.identity.memberID }
+        guard let preview, let own, own.peerURLs.contains(where: ownURLs.contains) else {
             return nil
         }
         let voters = preview.membership.members.filter { $0.id != preview.identity.memberID }

@@ -24,8 +24,7 @@ package enum ForcedCluster {
     ///   - learners: the learners as of `lastIndex`. They are removed, too.
     package static func entries(
         own: MemberID, asLearner: Member? = nil, members: [MemberID], learners: [MemberID] = [],
-        term: UInt64,
-        lastIndex: UInt64
+        term: UInt64, lastIndex: UInt64
     ) -> [Entry] {
         var entries: [Entry] = []
         func append(_ kind: Entry.Kind, _ data: [UInt8]) {

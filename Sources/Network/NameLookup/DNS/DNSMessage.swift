@@ -77,8 +77,8 @@ package struct DNSMessage: Equatable, Sendable {
 
     private static func record(_ reader: inout DNSReader) -> Record? {
         guard let name = reader.name(admitsSlash: true), let type = reader.u16(),
-            let group = reader.u16(),
-            reader.skip(4), let length = reader.u16(), let end = reader.end(after: Int(length))
+            let group = reader.u16(), reader.skip(4), let length = reader.u16(),
+            let end = reader.end(after: Int(length))
         else { return nil }
         defer { reader.position = end }
         guard group == internet, let kind = Kind(rawValue: type) else {

@@ -64,10 +64,11 @@ final class RootCalls {
             }
             login.issueToken { [self] issued in
                 guard let issued else {
-                    let text = """
-                        \(error), and this member cannot issue a token. If the cluster has a \
-                        leader, remove this member, and add it again with an empty data dir
-                        """
+                    var text = "\(error), and this member cannot issue a token"
+                    // Its log may have no room for the login.
+                    if login.engine.isDamaged, login.engine.leader != .none {
+                        text += ". If that lasts, remove it, and add it with an empty data dir"
+                    }
                     return then(.failure(.init(text)))
                 }
                 token = issued

@@ -42,7 +42,8 @@ struct DialectChoice {
             return await v2.run()
         }
         // etcdctl 2 cannot call these endpoints, and would look up another cluster's records.
-        if v3.hasOnlyOwnEndpoints || Self.isSet("DISCOVERY_SRV_NAME") {
+        if v3.hasOnlyOwnEndpoints || ["DISCOVERY_SRV", "DISCOVERY_SRV_NAME"].allSatisfy(Self.isSet)
+        {
             return await runV3(command)
         }
         return await runShared(command, context)
