@@ -13,6 +13,8 @@ package final class PeerProxy: Sendable {
     private struct Shared {
         var listeners: [Listener] = []
         var isStopped = false
+        /// The turns that the thread has begun.
+        var turnCount = 0
     }
 
     struct Listener: Sendable {
@@ -91,10 +93,13 @@ package final class PeerProxy: Sendable {
         wake()
     }
 
-    /// Replaces all rules. Links without a rule are open.
+    /// Replaces all rules. Links without a rule are open. Returns when the rules hold.
     package func set(_ rules: [Link: LinkRule]) {
         table.change { $0.rules = rules }
+        // The present turn forwards by the earlier rules.
+        let present = shared.withLock { $0.turnCount }
         wake()
+        while shared.withLock({ $0.turnCount == present && !$0.isStopped }) { usleep(100) }
     }
 
     /// Sets the faults of the next snapshots, one each.
@@ -118,7 +123,10 @@ package final class PeerProxy: Sendable {
     }
 
     private func listenersUntilStopped() -> [Listener]? {
-        shared.withLock { $0.isStopped ? nil : $0.listeners }
+        shared.withLock { shared in
+            shared.turnCount += 1
+            return shared.isStopped ? nil : shared.listeners
+        }
     }
 }
 
