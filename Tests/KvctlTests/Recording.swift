@@ -86,7 +86,10 @@ final class RecordingSession {
         watched() {
             until curl -s "$CLIENT/v2/stats/store" | grep -q '"watchers":[1-9]'; do :; done
         }
-        ids() { sed -E 's/[0-9]{13,20}/ID/g;s/(raft_term":|RaftTerm" : )[0-9]+/\\1T/g'; }
+        ids() {
+            sed -E -e 's/"[0-9a-f]{13,16}"/"ID"/g;s/[0-9]{13,20}/ID/g' \
+                -e 's/(raft_term":|RaftTerm" : )[0-9]+/\\1T/g'
+        }
         code() { "$@" >/dev/null 2>&1; echo "code $?"; }
         refused() { "$@" 2>&1 >/dev/null | tail -1; echo "code ${PIPESTATUS[0]}"; }
 
