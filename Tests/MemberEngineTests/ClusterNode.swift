@@ -298,10 +298,7 @@ extension ClusterNode: MemberIO {
 
     func discard(_ content: [Garbage]) { discardedCount += content.count }
     func refuseClients() {}
-    func stop(for reason: StopReason) {
-        driversStop = reason
-
-    }
+    func stop(for reason: StopReason) { driversStop = reason }
 
     func note(_ event: MemberEvent) {
         switch event {

@@ -127,9 +127,12 @@ import V3Model
         let call = try server.keys.grpc.start("/etcdserverpb.Maintenance/Snapshot", EmptyMessage())
         _ = try call.receiveBytes()
         call.cancel()
-        try server.keys.grpc.ping()
+        func lineCount() throws -> Int {
+            try String(contentsOfFile: folder.path("audit"), encoding: .utf8)
+                .ranges(of: "Snapshot").count
+        }
+        try waitUntil("the line") { try lineCount() > 0 }
         server.cluster.members[0]?.stop(SIGTERM)
-        let lines = try String(contentsOfFile: folder.path("audit"), encoding: .utf8)
-        #expect(lines.ranges(of: "Snapshot").count == 1)
+        #expect(try lineCount() == 1)
     }
 }
