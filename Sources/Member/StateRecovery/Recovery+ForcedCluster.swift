@@ -22,13 +22,16 @@ extension Recovery {
         // A crash can tear a batch between its entries and its hard state.
         let lastTerm = kept.last?.term ?? base.term
         if hardState.term < lastTerm { (hardState.term, hardState.vote) = (lastTerm, .none) }
-        let members = ForcedCluster.members(base.confState.members, after: kept)
+        let members = raftMembers(after: kept)
+        let learners = ForcedCluster.learners(state.membership.learners.map(\.id), after: kept)
+        log.entries = kept
+        forkHistory(
+            after: commit,
+            removesMembers: Set(members + learners) != [metadata.memberID] || members.isEmpty)
         let added = ForcedCluster.entries(
             own: metadata.memberID, asLearner: state.membership.learner(metadata.memberID),
-            members: members,
-            learners: ForcedCluster.learners(
-                state.membership.learners.map(\.id), after: kept),
-            term: hardState.term, lastIndex: commit)
+            members: members, learners: learners, history: state.history, term: hardState.term,
+            lastIndex: commit)
         hardState.commit = commit + UInt64(added.count)
         do throws(WALError) {
             try wal.append(hardState: hardState, entries: added)
@@ -43,8 +46,16 @@ extension Recovery {
         }
         (log.entries, log.hardState, log.lastIndex) = (kept + added, hardState, hardState.commit)
         log.lastTerm = log.entries.last?.term ?? base.term
-        forkHistory(after: commit, removesMembers: !added.isEmpty, directory, options)
+        claimForcedHistory(directory, options)
         try stopWaitingForPeers(in: directory, logger)
+    }
+
+    /// Returns the voters, and the other learners that only a conf change can remove.
+    private func raftMembers(after entries: [Entry]) -> [MemberID] {
+        let voters = ForcedCluster.members(replayed.end.confState.members, after: entries)
+        let learners = state.membership.learners.filter(\.isEtcdLearner).map(\.id)
+        let enrolled = ForcedCluster.members(learners, after: entries, countsLearners: true)
+        return voters + enrolled.filter { $0 != log.metadata.memberID && !voters.contains($0) }
     }
 
     /// No other member is left to repair this one, so it goes on with what it has. Runs after the

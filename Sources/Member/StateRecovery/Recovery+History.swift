@@ -84,14 +84,16 @@ extension Recovery {
     }
 
     /// Begins the history of a forced cluster, which keeps the entries up to `index`.
-    mutating func forkHistory(
-        after index: UInt64, removesMembers: Bool, _ directory: DataDirectory<IO>,
-        _ options: Options
-    ) {
+    mutating func forkHistory(after index: UInt64, removesMembers: Bool) {
         state.learnHistory(from: log.entries[...])
         let dissolved = removesMembers ? state.history.name : state.history.dissolved
         state.history = state.forkHistory(.forced)
         (state.history.fork.index, state.history.dissolved) = (index, dissolved)
+    }
+
+    /// Runs after the removals are in the log. A member that has the history without them would
+    /// fence its own cluster.
+    mutating func claimForcedHistory(_ directory: DataDirectory<IO>, _ options: Options) {
         claim = HistoryClaim(
             of: claim.member, .settled, in: state.history, tag: options.directoryTag)
         // A full disk must not stop the start. The member's first SYNC has the history, too.
@@ -102,7 +104,9 @@ extension Recovery {
 extension MemberState {
     /// Takes the names in committed entries that are not applied yet.
     fileprivate func learnHistory(from entries: ArraySlice<Entry>) {
-        for entry in entries where entry.kind == .normal && LogCommand(entry.data) == .v2 {
+        for entry in entries {
+            if let forced = ForcedCluster.history(in: entry) { history.learn(forced) }
+            guard entry.kind == .normal, LogCommand(entry.data) == .v2 else { continue }
             let named = entry.data.withUnsafeBytes { try? RequestView.decode($0).namedHistory }
             if let named { history.learn(named) }
         }

@@ -23,8 +23,28 @@ struct Salvage<IO: FileStorage> {
     static func run(
         _ directory: DataDirectory<IO>, _ options: Recovery<IO>.Options
     ) throws(RecoveryError) {
+        try Salvage(directory, options).rebuild()
+    }
+
+    /// Returns the members as of the entries that a salvage would keep. Changes no file.
+    static func members(
+        in directory: DataDirectory<IO>, _ options: Recovery<IO>.Options
+    ) throws(RecoveryError) -> KnownMembers {
+        let salvage = try Salvage(directory, options)
+        let (snapshot, state) = try salvage.newestSnapshot()
+        var membership = state.membership
+        let (entries, commit) = try salvage.committedEntries(after: snapshot)
+        for entry in entries where entry.kind == .confChange && entry.index <= commit {
+            _ = try? membership.apply(ConfChange.decode(entry.data))
+        }
+        return KnownMembers(identity: salvage.metadata, membership: membership)
+    }
+
+    private init(
+        _ directory: DataDirectory<IO>, _ options: Recovery<IO>.Options
+    ) throws(RecoveryError) {
         var found: WALMetadata?
-        try scan(directory, within: options.memory) { record in
+        try Self.scan(directory, within: options.memory) { record in
             if record.type == .metadata, record.isIntact {
                 found = try? WALMetadata.decode(record.data)
             }
@@ -38,7 +58,7 @@ struct Salvage<IO: FileStorage> {
                 member from the cluster and add it again with an empty data dir
                 """)
         }
-        try Salvage(directory: directory, options: options, metadata: found).rebuild()
+        (self.directory, self.options, metadata) = (directory, options, found)
     }
 
     /// Whether an earlier start has left the note, but has not replaced the log. That log must not

@@ -3,21 +3,17 @@ import Logging
 package import Platform
 import RaftModel
 package import StateMachine
-package import Storage
+import Storage
 package import StorageIO
 
 /// The steps of `Recovery` that only read: the `StartingPoint`, the import from an etcd 3, and the
 /// committed entries. Takes no lock, so a server may be running on the data dir.
 package struct StartPreview {
-    package let identity: WALMetadata
     /// As of the committed entries.
-    package let membership: Membership
+    package let members: KnownMembers
     /// The index that the member had applied, if the log ends before it.
     package let lostIndex: UInt64?
     package let keys: HashedKeys
-
-    /// The other members.
-    package var peers: [Member] { membership.listed.filter { $0.id != identity.memberID } }
 
     /// Throws what a start would refuse the data dir for, or why the member would stop at an entry.
     ///
@@ -73,7 +69,8 @@ package struct StartPreview {
         if let problem = replay.replayed.problem {
             throw RecoveryError("etcdserver", "\(walPath): \(problem).")
         }
-        (identity, membership, keys) = (log.metadata, state.membership, state.hashedKeys)
+        members = KnownMembers(identity: log.metadata, membership: state.membership)
+        keys = state.hashedKeys
         lostIndex = mark?.lostIndex(of: member, logEndingAt: log.lastIndex)
     }
 

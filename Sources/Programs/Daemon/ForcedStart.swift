@@ -37,9 +37,11 @@ struct ForcedStart {
     }
 
     /// Logs why the flag has no effect. Blocks.
-    func takesEffect(asking client: PeerClient) throws(StartError) -> Bool {
+    func takesEffect(in directory: DataDirectory<PosixStorage>, asking client: PeerClient)
+        throws(StartError) -> Bool
+    {
         guard configuration.forcesNewCluster else { return false }
-        guard let objection = try objection(client) else { return true }
+        guard let objection = try objection(members(in: directory), client) else { return true }
         Logger(label: "etcdmain").error(
             """
             --force-new-cluster has no effect: \(objection). Remove the flag. To drop the other \
@@ -62,8 +64,24 @@ struct ForcedStart {
         try storage.syncDirectory(parentPath(of: notePath))
     }
 
-    private func objection(_ client: PeerClient) throws(StartError) -> String? {
-        let preview = try StartMemory(configuration).previewMembers()
+    /// Returns nil if the files do not show them.
+    private func members(in directory: DataDirectory<PosixStorage>) throws(StartError)
+        -> KnownMembers?
+    {
+        if let members = try StartMemory(configuration).previewMembers() { return members }
+        do {
+            let members = try KnownMembers(beforeDamageIn: directory, configuration.recoveryOptions)
+            // The lost entries may have added some.
+            return members.peers.isEmpty ? nil : members
+        } catch {
+            guard error.isMemoryShortage || error.mayPass else { return nil }
+            throw StartError(error)
+        }
+    }
+
+    private func objection(_ preview: KnownMembers?, _ client: PeerClient) throws(StartError)
+        -> String?
+    {
         guard preview?.peers.isEmpty != true else { return nil }
         do throws(StorageError) {
             if try isNoted() { return "the previous start also used it" }

@@ -65,7 +65,7 @@ struct MemberStartup {
             try MixedFiles(directory, options).settle()
         }
         let forced = ForcedStart(configuration)
-        options.forcesNewCluster = try forced.takesEffect(asking: inquiry.client)
+        options.forcesNewCluster = try forced.takesEffect(in: directory, asking: inquiry.client)
         var startup = MemberStartup(
             configuration: configuration, directory: directory, inquiry: inquiry)
         let start = try MemberStart.run(directory, options, &startup)

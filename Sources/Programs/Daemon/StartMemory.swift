@@ -29,8 +29,8 @@ struct StartMemory {
     }
 
     /// Returns the members, or nil if the log is missing or damaged, which the start handles.
-    func previewMembers() throws(StartError) -> StartPreview? {
-        do { return try preview(importsEtcdData: false) } catch {
+    func previewMembers() throws(StartError) -> KnownMembers? {
+        do { return try preview(importsEtcdData: false).members } catch {
             guard error.isMemoryShortage || error.mayPass else { return nil }
             throw StartError(error)
         }

@@ -22,9 +22,11 @@ package enum ForcedCluster {
     ///   - asLearner: this member, if it is a learner. It keeps its peer URLs.
     ///   - members: Raft's members as of `lastIndex`.
     ///   - learners: the learners as of `lastIndex`. They are removed, too.
+    ///   - history: the new cluster's. Each removal has its text as the context, so that no crash
+    ///     can part the two.
     package static func entries(
         own: MemberID, asLearner: Member? = nil, members: [MemberID], learners: [MemberID] = [],
-        term: UInt64, lastIndex: UInt64
+        history: ClusterHistory? = nil, term: UInt64, lastIndex: UInt64
     ) -> [Entry] {
         var entries: [Entry] = []
         func append(_ kind: Entry.Kind, _ data: [UInt8]) {
@@ -39,7 +41,8 @@ package enum ForcedCluster {
             append(.normal, removal.encoded())
         }
         for id in members.sorted() where id != own {
-            append(ConfChange(kind: .remove, member: id))
+            append(
+                ConfChange(kind: .remove, member: id, context: Array((history?.text ?? "").utf8)))
         }
         guard !members.contains(own) else { return entries }
         if asLearner?.isEtcdLearner == true {
@@ -50,6 +53,14 @@ package enum ForcedCluster {
             append(ConfChange(kind: .add, member: own, context: MemberJSON.context(member)))
         }
         return entries
+    }
+
+    /// Returns the history that a forced removal has begun, or nil for any other entry.
+    package static func history(in entry: Entry) -> ClusterHistory? {
+        guard entry.kind == .confChange, let change = try? ConfChange.decode(entry.data),
+            change.kind == .remove, change.id == 0
+        else { return nil }
+        return ClusterHistory(text: String(decoding: change.context, as: UTF8.self))
     }
 
     /// Returns the learners after `entries`. May include former ones, because removing a learner
@@ -73,12 +84,16 @@ package enum ForcedCluster {
     }
 
     /// Returns the members after the conf changes in `entries`, starting from `members`.
-    package static func members(_ members: [MemberID], after entries: [Entry]) -> [MemberID] {
+    ///
+    /// - Parameter countsLearners: whether the learners of etcd 3 are members.
+    package static func members(
+        _ members: [MemberID], after entries: [Entry], countsLearners: Bool = false
+    ) -> [MemberID] {
         var result = Set(members)
         for entry in entries where entry.kind == .confChange {
             guard let change = try? ConfChange.decode(entry.data) else { continue }
             switch change.kind {
-            case .add: if !change.isLearner { result.insert(change.member) }
+            case .add: if countsLearners || !change.isLearner { result.insert(change.member) }
             case .remove: result.remove(change.member)
             case .update: break
             }

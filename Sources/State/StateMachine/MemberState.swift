@@ -428,6 +428,7 @@ package final class MemberState {
                 change, etcdLearnersMax: logMode.admitsEtcds ? limit : nil, release: logMode.release
             )
             writeDown(effect, now: now)
+            if let forced = ForcedCluster.history(in: entry) { history.learn(forced) }
             // A forced cluster of one has only its own clock to go by. Its changes have no id.
             if membership.members.count > 1 || change.id != 0 { clock.membersChanged() }
             return .confChange(change, .success(effect))

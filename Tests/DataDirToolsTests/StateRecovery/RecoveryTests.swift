@@ -60,6 +60,14 @@ import Testing
         #expect(try !Recovery.start(directory, options).isFounding)
     }
 
+    @Test func aMemberThatWasKilledWhileItJoinedIsNotForced() throws {
+        let directory = try emptyLogBesideASnapshot()
+        try directory.leave(.joining)
+        var options = options
+        options.forcesNewCluster = true
+        #expect(try !Recovery.start(directory, options).isForced)
+    }
+
     private func emptyLogBesideASnapshot() throws -> DataDirectory<SimulatedStorage> {
         let directory = try DataDirectory.open("/data", storage: storage)
         try writeSnapshot(20, term: 2, in: directory)
@@ -152,6 +160,30 @@ import Testing
         #expect(log.entries.filter { $0.kind == .normal } == Self.entries(applied + 1...10, 1))
         #expect(found.state.history.fork.index == 10)
         #expect(log.hardState.commit == log.lastIndex)
+    }
+
+    /// Without that history, the old members would not be fenced.
+    @Test(arguments: [false, true])
+    func aCrashAfterTheRemovalsKeepsTheForcedHistory(isForcedAgain: Bool) throws {
+        let directory = try DataDirectory.open("/data", storage: storage)
+        let members = (1...2).map { Member(id: MemberID($0), peerURLs: ["http://m\($0):2380"]) }
+        let wal = try WAL.create(
+            in: directory.walPath, storage: storage, metadata: Self.ids, options: options.wal)
+        try wal.append(hardState: Bootstrap.hardState(members), entries: Bootstrap.entries(members))
+        try wal.close()
+        var old = ClusterHistory(origin: .new)
+        old.name = .init(7)
+        let file = HistoryFile(in: directory.memberPath, storage: storage)
+        let claim = HistoryClaim(of: Self.ids.memberID, .settled, in: old, tag: 1)
+        var options = options
+        options.forcesNewCluster = true
+        try file.save(claim)
+        try Recovery.start(directory, options).wal.close()
+        try file.save(claim)
+
+        options.forcesNewCluster = isForcedAgain
+        let history = try Recovery.start(directory, options).state.history
+        #expect(history.origin == .forced && history.dissolved == old.name)
     }
 
     @Test(arguments: [(1, 2), (3, 4)] as [(UInt64, UInt64)])

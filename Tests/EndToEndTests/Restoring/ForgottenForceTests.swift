@@ -41,6 +41,31 @@ import Testing
         #expect(try restart(isForced: true) == 1)
     }
 
+    @Test func membersThatMakeAQuorumStayAlsoIfTheLogIsDamaged() throws {
+        let three = try KvdCluster(size: 3).started()
+        for number in 0..<300 { _ = try three.client(0).request("PUT", "/v2/keys/\(number)") }
+        three.members[0]?.stop(SIGTERM)
+        let segment = "m1.etcd/member/wal/0000000000000000-0000000000000000.wal"
+        let file = try #require(FileHandle(forUpdatingAtPath: three.folder.path(segment)))
+        try file.seek(toOffset: 9000)
+        try file.write(contentsOf: Data(repeating: 0xa5, count: 100))
+        try file.close()
+        try three.start(0, adding: ["--rejoin", "--force-new-cluster"])
+        #expect(try memberCount(of: three, at: 0) == 3)
+    }
+
+    @Test func aLearnerIsDroppedToo() throws {
+        try cluster.prepareMember()
+        let learner =
+            #"{"peerURLs":["http://127.0.0.1:\#(cluster.peerPorts[2])"],"isLearner":true}"#
+        try #require(
+            try cluster.client(0).json("POST", "/v3/cluster/member/add", learner).status == 200)
+        cluster.killNine(1)
+        #expect(try restart(isForced: true) == 1)
+        let list = try cluster.client(0).json("POST", "/v3/cluster/member/list", "{}").text
+        #expect(!list.contains("isLearner"))
+    }
+
     @Test func aMemberThatAcceptsConnectionsAndDoesNotAnswerStays() throws {
         cluster.members[1]?.kill(SIGSTOP)
         defer { cluster.killNine(1) }

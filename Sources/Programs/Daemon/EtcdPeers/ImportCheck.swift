@@ -25,7 +25,7 @@ struct ImportCheck {
             throw StartError(error)
         }
         let check = ImportCheck(keys: preview.keys, client: client)
-        let peers = preview.peers.compactMap(Peer.init)
+        let peers = preview.members.peers.compactMap(Peer.init)
         var results = peers.map(check.matches)
         if results.contains(false) {
             // A hash can be another one while its etcd compacts.
