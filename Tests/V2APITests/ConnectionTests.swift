@@ -249,6 +249,24 @@ import Testing
         #expect(order.wantsInput)
     }
 
+    @Test func boundsTheMemoryOfWaitingRequests() {
+        var order = RequestOrder(firstNumber: 0, inFlightMax: 128)
+        let headers = HTTPHeaders([("Host", "h"), ("X-A", String(repeating: "a", count: 1 << 20))])
+        let head = HTTPRequestHead(version: .http1_1, method: .GET, uri: "/", headers: headers)
+        for _ in 0..<5 {
+            order.submit(
+                .request(ClientRequest(head: RequestHead(head), facts: HeadFacts(headers))))
+        }
+        #expect(!order.wantsInput)
+    }
+
+    /// NIO decodes nothing after it.
+    @Test func connectEndsTheConnection() {
+        var order = RequestOrder(firstNumber: 0, inFlightMax: 3)
+        submit([.CONNECT], to: &order)
+        #expect(all(&order) == ["CONNECT 0", "wait"] && !order.wantsInput)
+    }
+
     @Test func continueWaitsForItsTurn() {
         var order = RequestOrder(firstNumber: 0, inFlightMax: 3)
         submit([.PUT], to: &order)

@@ -42,6 +42,14 @@ import Testing
         #expect(try client.request("GET", "/metrics").text.contains("etcd_server_has_leader 1"))
     }
 
+    @Test func aFloodOfReportsDoesNotOccupyTheEngine() throws {
+        let client = try start(["--client-threads=2"])
+        try waitUntil("a refusal") {
+            let streams = try (0..<200).map { _ in try client.begin("GET", "/metrics") }
+            return try streams.map { try $0.text() }.contains { $0.contains("ask less often") }
+        }
+    }
+
     @Test(arguments: [[], ["--client-threads=2"]])
     func watchesShareAConnectionWithOtherRequests(threads: [String]) throws {
         let client = try start(threads)

@@ -31,8 +31,11 @@ package final class MetricsPort {
         if connections.count >= Self.connectionsMax { connections.removeFirst().cut() }
         try channel.syncOptions?.setOption(.allowRemoteHalfClosure, value: true)
         let pipeline = channel.pipeline.syncOperations
-        try pipeline.configureHTTPServerPipeline()
-        try pipeline.addHandler(MetricsConnection(self))
+        // NIO's own pipeline keeps any number of blanks after a field's name.
+        let decoder = HTTPRequestDecoder(leftOverBytesStrategy: .dropBytes)
+        try pipeline.addHandlers(
+            HTTPResponseEncoder(), ByteToMessageHandler(decoder, maximumBufferSize: 128 << 10),
+            HTTPServerPipelineHandler(), HTTPServerProtocolErrorHandler(), MetricsConnection(self))
     }
 
     fileprivate func markUsed(_ connection: MetricsConnection) {

@@ -107,8 +107,15 @@ extension ClientServer {
         case .version: .answer(version(request))
         case .probe: Probe(target).map { .report(.probe($0)) } ?? .answer(notFound())
         case .times: .report(.times(query: String(escapingTarget: target.query)))
-        case .monitoring(let endpoint): .report(endpoint)
+        case .monitoring(let endpoint):
+            !request.isHTTP2 || reportBudget.admits(endpoint, now: loop.clock.monotonic)
+                ? .report(endpoint) : .answer(tooManyReports())
         }
+    }
+
+    private func tooManyReports() -> Answer {
+        body.append("503 too many requests for metrics and status: ask less often\n")
+        return .page(.serviceUnavailable)
     }
 
     // MARK: - Pages

@@ -27,6 +27,7 @@ final class ClientServer: RootRoutes {
     let reads: ReadCounter
     let authLog = Logger(label: "auth")
     var gate: AuthGate
+    var reportBudget = ReportBudget()
     /// Describes the request that was handled last.
     var current = RequestStart()
     /// The connection whose request is being handled. It is not valid at other times.

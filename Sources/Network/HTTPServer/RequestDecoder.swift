@@ -13,6 +13,9 @@ internal import TextFormats
 package struct RequestDecoder: ByteToMessageDecoder {
     package typealias InboundOut = HTTPServerRequestPart
 
+    /// The bytes of a head that are neither its target, nor names or values.
+    private static let framingBytesMax = 256 << 10
+
     private var decoder: HTTPRequestDecoder
     private let limits: NIOHTTPDecoderLimitConfiguration
     private let leftover: DecoderLeftover
@@ -57,7 +60,22 @@ package struct RequestDecoder: ByteToMessageDecoder {
         context: ChannelHandlerContext, buffer: inout ByteBuffer
     ) throws -> DecodingState {
         leftover.noteBytes()
-        if escaped != nil { return try decodeEscaped(context: context, adding: &buffer) }
+        let state =
+            try escaped == nil
+            ? decodePlain(context: context, buffer: &buffer)
+            : decodeEscaped(context: context, adding: &buffer)
+        // NIO's limits omit empty lines, blanks, and the bytes after a request for an upgrade.
+        let heldBytes =
+            buffer.readableBytes + (headBegun?.readableBytes ?? 0) + (escaped?.readableBytes ?? 0)
+        guard heldBytes <= limits.maxHeaderListSize + Self.framingBytesMax else {
+            throw HTTPParserError.headerOverflow
+        }
+        return state
+    }
+
+    private mutating func decodePlain(
+        context: ChannelHandlerContext, buffer: inout ByteBuffer
+    ) throws -> DecodingState {
         let (start, partsCount) = (buffer.readerIndex, leftover.partsCount)
         do {
             let state = try decoder.decode(context: context, buffer: &buffer)

@@ -48,7 +48,7 @@ final class PeerServerHandler: ChannelInboundHandler {
             .writeBufferWaterMark, value: .init(low: queueMax / 2, high: queueMax))
         let drain = PeerRequestDecoder.Drain()
         try channel.pipeline.syncOperations.addHandlers(
-            ByteToMessageHandler(PeerRequestDecoder(drain)),
+            ByteToMessageHandler(PeerRequestDecoder(drain), maximumBufferSize: 1 << 20),
             PeerServerHandler(transport, drain, isSecure: isSecure))
     }
 

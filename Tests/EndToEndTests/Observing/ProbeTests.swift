@@ -73,6 +73,22 @@ import Testing
         #expect(try malformed.response().status == 400)
     }
 
+    /// The timeout for a head would end them later, and the member's memory sooner.
+    @Test(arguments: [("", "\r\n"), ("GET / HTTP/1.1\r\nHost:", "  ")])
+    func noPortKeepsAnEndlessHead(start: String, filler: String) throws {
+        let (cluster, metrics) = (try KvdCluster(size: 1), try FreePorts.take(1)[0])
+        try cluster.start(0, adding: ["--listen-metrics-urls=http://127.0.0.1:\(metrics)"])
+        try cluster.waitReady()
+        // The other ports drop empty lines.
+        let others = start.isEmpty ? [] : [cluster.peerPorts[0], metrics]
+        for port in [cluster.clientPorts[0]] + others {
+            let client = try HTTPConnection(port: port)
+            let end = start.isEmpty ? "GET / HTTP/1.1\r\nHost:" : ""
+            try? client.send(start + String(repeating: filler, count: 2 << 20) + end + "h\r\n\r\n")
+            #expect([nil, 431].contains(try? client.response().status), "port \(port)")
+        }
+    }
+
     @Test func onlyClientsSeeTheVersionOfEtcd3() throws {
         let cluster = try KvdCluster(size: 1)
         try cluster.startAndWait(0, adding: ["--compatibility=etcd3", "--max-request-bytes=2000"])

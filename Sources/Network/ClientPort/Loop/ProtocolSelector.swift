@@ -20,6 +20,8 @@ final class ProtocolSelector: ChannelInboundHandler, RemovableChannelHandler, Po
     private let select: (Int) throws -> Void
     private var entry: (context: ChannelHandlerContext, ticket: Ticket)?
     private var received = ByteBuffer()
+    /// TLS can wait for the client, which must not make room twice.
+    private var isClosing = false
     /// When the connection was accepted, and then when its first byte came.
     private var since = MachineClock.monotonicNanoseconds
 
@@ -71,7 +73,7 @@ final class ProtocolSelector: ChannelInboundHandler, RemovableChannelHandler, Po
     var slot: UInt32 { (entry?.ticket ?? .unanswered).connection }
     var channel: (any Channel)? { entry?.context.channel }
     var descriptor: CInt? { nil }
-    var idleSince: Int64? { received.readableBytes == 0 && !isRefused ? since : nil }
+    var idleSince: Int64? { received.readableBytes == 0 && !isRefused && !isClosing ? since : nil }
 
     // The selector has no output.
     func flush() {}
@@ -84,5 +86,9 @@ final class ProtocolSelector: ChannelInboundHandler, RemovableChannelHandler, Po
 
     func stop() { cut() }
     func evict() { cut() }
-    func cut() { entry?.context.close(promise: nil) }
+
+    func cut() {
+        isClosing = true
+        entry?.context.close(promise: nil)
+    }
 }

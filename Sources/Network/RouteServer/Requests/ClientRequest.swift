@@ -18,7 +18,7 @@ package struct ClientRequest {
     /// Set by the connection.
     var grant = CrossOrigins.Grant.none
     /// It came on a stream of HTTP/2.
-    var isHTTP2 = false
+    package var isHTTP2 = false
     /// It has been handled before and had to wait.
     package var isResumed = false
     /// The result of the check that it waited for.
@@ -53,7 +53,8 @@ package struct ClientRequest {
     package var framing: AnswerFraming {
         AnswerFraming(
             isHead: head.method == .HEAD, isHTTP10: head.isHTTP10, isHTTP2: isHTTP2,
-            keepsAlive: head.keepsAlive && !facts.isUpgrade && !isHTTP2, grant: grant)
+            keepsAlive: head.keepsAlive && !facts.isUpgrade && head.method != .CONNECT && !isHTTP2,
+            grant: grant)
     }
 }
 

@@ -52,6 +52,9 @@ struct RequestOrder {
         case closed
     }
 
+    /// Reading pauses at this size of the waiting requests.
+    private static let waitingBytesMax = 4 << 20
+
     private var started = CircularBuffer<Slot>(initialCapacity: 2)
     private var waiting = CircularBuffer<Arrival>(initialCapacity: 1)
     /// The number of the first in `started`.
@@ -78,7 +81,7 @@ struct RequestOrder {
     /// Whether more should be read from the client.
     var wantsInput: Bool {
         guard case .open = phase else { return isLingering }
-        return started.count + waiting.count < inFlightMax
+        return started.count + waiting.count < inFlightMax && waitingBytes < Self.waitingBytesMax
     }
 
     private var isLingering: Bool {
