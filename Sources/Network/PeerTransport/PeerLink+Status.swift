@@ -172,7 +172,7 @@ extension PeerLink {
         let status = Array(answer.body.drop { $0 != UInt8(ascii: "\n") })
         let isValid = (try? JSONValue(parsing: status)) != nil
         statistics.status = isValid ? PeerStatus(json: status) : nil
-        let difference = Duration.nanoseconds(now - halfway)
+        let difference = Duration.nanoseconds(now) - .nanoseconds(halfway)
         statistics.health.answered(roundTrip: answer.roundTrip, clockDifference: difference)
         let limit = Duration.nanoseconds(configuration.timing.clockDifferenceMax.nanoseconds)
         guard difference > limit || difference < .zero - limit else { return }

@@ -220,7 +220,6 @@ package final class PeerTransport {
     package func sendSnapshot(_ message: Message, source: any SnapshotSource) {
         eventLoop.preconditionInEventLoop()
         precondition(message.kind == .snapshot)
-        snapshotSenders.removeAll(where: \.isOver)
         guard !isStopped, let link = link(of: message.to) else {
             return notify { $0.snapshotFinished(message.to, succeeded: false) }
         }
@@ -329,6 +328,8 @@ package final class PeerTransport {
             let now = NIODeadline.now()
             for link in links + remotes { link.tick(now: now) }
             for sender in snapshotSenders { sender.tick(now: now) }
+            // An open file keeps its space after it is purged.
+            snapshotSenders.removeAll(where: \.isOver)
             for connection in Array(connections.values) {
                 connection.tick(now: now, timing)
             }

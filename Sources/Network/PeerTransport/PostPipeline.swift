@@ -95,7 +95,7 @@ struct PostPipeline {
         case .idle:
             slots[slot] = .closed
             return ([], .none)
-        case .busy(let message, isKept: true) where !hasBegun:
+        case .busy(let message, isKept: true) where !hasBegun && Self.isRepeatable(message):
             // The peer may have closed the idle connection while the request was in flight.
             slots[slot] = .connecting(message)
             return ([], .connect(slot: slot))
@@ -105,6 +105,11 @@ struct PostPipeline {
             slots[slot] = .connecting(next)
             return ([message], .connect(slot: slot))
         }
+    }
+
+    /// A leader appends a proposal again, unless its order shows that it is a copy.
+    private static func isRepeatable(_ message: Message) -> Bool {
+        message.kind != .propose || message.proposalOrder != nil
     }
 
     func message(in slot: Int) -> Message? {

@@ -48,11 +48,9 @@ final class SnapshotSender: ChannelInboundHandler {
             timeout: min(timing.dialTimeout, timing.snapshotAnswerMax)
         ).assumeIsolated().whenComplete { [self] result in
             guard !isOver else { return }
+            // Sending now would repeat the bytes that it has.
+            if case .success(let answer) = result, answer.status == 503 { return askAgain() }
             movedAt = .now()
-            if case .success(let answer) = result, answer.status == 503 {
-                // Sending now would repeat the bytes that it has.
-                return end("the member is still busy with an earlier part of it")
-            }
             if case .success(let answer) = result, answer.status == 200,
                 let there = Int(String(decoding: answer.body.dropLast(), as: UTF8.self)),
                 (0...source.sizeBytes).contains(there)
@@ -63,6 +61,13 @@ final class SnapshotSender: ChannelInboundHandler {
         }
     }
 
+    /// The receiver checks an earlier part. A failure would count against the file.
+    private func askAgain() {
+        transport.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(200)) { [self] in
+            if !isOver { start() }
+        }
+    }
+
     private func connect() {
         let from = offset > 0 ? ", from byte \(offset) on," : ""
         transport.logger.info(
@@ -70,7 +75,10 @@ final class SnapshotSender: ChannelInboundHandler {
             sending the snapshot at index \(index) (\(source.sizeBytes) bytes)\(from) \
             to \(message.to)
             """)
-        transport.dialer.connect(to: url, timeout: transport.configuration.timing.dialTimeout)
+        let (timing, tls) = (transport.configuration.timing, transport.configuration.tls)
+        // The kernel's limit also ends a connection whose receiver waits for its disk.
+        Dialer(eventLoop: transport.eventLoop, security: tls, silenceMax: timing.snapshotSilenceMax)
+            .connect(to: url, timeout: timing.dialTimeout)
             .assumeIsolated().whenComplete { [self] result in
                 switch result {
                 case .success(let channel): connected(channel)

@@ -48,6 +48,22 @@ import Testing
         withExtendedLifetime(full) {}
     }
 
+    @Test func aCallsDialCanOutliveItsPeer() async throws {
+        let (full, peer) = (try FullBacklog(), MemberID(2))
+        try await withNodes(1, change: { $0.timing.dialTimeout = .milliseconds(50) }) { nodes in
+            let hits = Counter()
+            try await nodes[0].run { transport in
+                transport.update(peers: [Peer(id: peer, urls: [full.url])])
+                transport.send(EtcdCall(.hashKV), to: peer) { _ in }
+                transport.update(peers: [])
+                // This dial ends after the first.
+                transport.update(peers: [Peer(id: peer, urls: [full.url])])
+                transport.send(EtcdCall(.hashKV), to: peer) { _ in hits.add() }
+            }
+            try await eventually("the second call's end") { hits.count == 1 }
+        }
+    }
+
     @Test func limitsConcurrentRequests() async throws {
         let hits = Counter()
         var silent: [SilentServer] = []

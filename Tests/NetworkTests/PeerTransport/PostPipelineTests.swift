@@ -64,6 +64,17 @@ import Testing
         #expect(fresh.0 == [message(2)] && fresh.1 == PostPipeline.Action.none)
     }
 
+    @Test func doesNotRepeatAPlainProposal() {
+        var pipeline = PostPipeline(connectionsMax: 1, queueMax: 5)
+        _ = pipeline.submit(message(1))
+        _ = pipeline.connected(slot: 0)
+        _ = pipeline.answered(slot: 0, keepsAlive: true)
+        let proposal = Message(.propose, to: MemberID(2), from: MemberID(1), entries: [Entry()])
+        _ = pipeline.submit(proposal)
+        let lost = pipeline.lost(slot: 0, hasBegun: false)
+        #expect(lost.0 == [proposal] && lost.1 == PostPipeline.Action.none)
+    }
+
     @Test func doesNotRetryAfterAPartialResponse() {
         var pipeline = PostPipeline(connectionsMax: 1, queueMax: 5)
         _ = pipeline.submit(message(1))

@@ -42,6 +42,18 @@ import Glibc
         }
     }
 
+    @Test func aSentSnapshotIsReleased() async throws {
+        try await withNodes(2) { nodes in
+            try await connect(nodes)
+            accept(CheckingSink(), at: nodes[1])
+            var source: MadeUpSource? = MadeUpSource(1000)
+            weak var sent = source
+            try await send(#require(source.take()), from: nodes[0], to: nodes[1].id)
+            try await eventually("the release") { sent == nil }
+            sent = nil
+        }
+    }
+
     /// The open streams cause no further dial that would find the working URL.
     @Test func aSnapshotTriesTheNextURL() async throws {
         try await withNodes(2) { nodes in
@@ -309,11 +321,10 @@ import Glibc
             accept(sink, at: nodes[1])
             nodes[1].recorder.change { $0.isBusy = true }
             try await send(MadeUpSource(1 << 20), from: nodes[0], to: nodes[1].id)
-            try await eventually("the report") { nodes[0].seen.snapshots == [false] }
+            try await eventually("a second query") { nodes[1].seen.offsetQueryCount > 1 }
             #expect(sink.seen.receivedBytes == 0)
             nodes[1].recorder.change { $0.isBusy = false }
-            try await send(MadeUpSource(1 << 20), from: nodes[0], to: nodes[1].id)
-            try await eventually("the report") { nodes[0].seen.snapshots == [false, true] }
+            try await eventually("the report") { nodes[0].seen.snapshots == [true] }
             #expect(sink.seen.receivedBytes == 1 << 20)
         }
     }

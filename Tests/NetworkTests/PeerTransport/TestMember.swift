@@ -41,6 +41,7 @@ final class Recorder: PeerTransportDelegate, Sendable {
         var resuming: ResumingSinks?
         /// Answers that its partial snapshot is not known yet.
         var isBusy = false
+        var offsetQueryCount = 0
         var ownClaim: HistoryClaim?
         var claims: [MemberID: HistoryClaim] = [:]
     }
@@ -77,6 +78,7 @@ final class Recorder: PeerTransportDelegate, Sendable {
     }
 
     func snapshotOffset(of identity: String) -> Int? {
+        state.withLock { $0.offsetQueryCount += 1 }
         if seen.isBusy { return nil }
         return seen.resuming?.offset(of: identity) ?? 0
     }

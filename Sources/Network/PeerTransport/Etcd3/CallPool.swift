@@ -67,7 +67,8 @@ final class CallPool {
             .assumeIsolated().whenComplete { [self] result in
                 diallingCount -= 1
                 guard let channel = try? result.get() else {
-                    link.urls.failed(url)
+                    // The link is gone after its member's removal.
+                    if !isStopped { link.urls.failed(url) }
                     return failWaiting()
                 }
                 connected(channel, at: url)
