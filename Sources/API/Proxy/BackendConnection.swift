@@ -1,4 +1,5 @@
 internal import Addresses
+internal import HTTPServer
 internal import NIOCore
 internal import NIOHTTP1
 internal import Sockets
@@ -25,7 +26,9 @@ final class BackendConnection: ChannelDuplexHandler {
     private(set) var isReused = false
     private(set) var idleSince: Int64 = 0
     private var lastRead = NIODeadline.now()
-    private var unsent = (bytes: 0, since: NIODeadline.now())
+    /// The bytes of the body that were written, less those that wait, when that last grew.
+    private var progress = (bytes: Int.min, at: NIODeadline.now())
+    private var writtenBytes = 0
 
     init(_ url: EndpointURL, _ pool: BackendPool) { (self.url, self.pool) = (url, pool) }
 
@@ -58,15 +61,18 @@ final class BackendConnection: ChannelDuplexHandler {
         self.user = user
         (isRequestOver, mayBeKept) = (false, false)
         lastRead = .now()
-        unsent = (0, lastRead)
+        (progress, writtenBytes) = ((.min, lastRead), 0)
         write(.head(head))
         resumeReading()
     }
 
-    func send(_ bytes: ByteBuffer) { write(.body(.byteBuffer(bytes))) }
+    func send(_ bytes: ByteBuffer) {
+        writtenBytes += bytes.readableBytes
+        write(.body(.byteBuffer(bytes)))
+    }
 
     func endRequest() {
-        isRequestOver = true
+        (isRequestOver, lastRead) = (true, .now())
         write(.end(nil))
     }
 
@@ -110,23 +116,16 @@ final class BackendConnection: ChannelDuplexHandler {
     func overdue(write writeMax: TimeAmount?, read readMax: TimeAmount?) -> String? {
         guard let context, user != nil else { return nil }
         let now = NIODeadline.now()
-        if let writeMax, let bytes = unsentBytes(context), bytes > 0 {
-            if unsent.bytes == 0 || bytes < unsent.bytes { unsent = (bytes, now) }
-            if now - unsent.since > writeMax {
-                return "it accepted no request data for \(Self.text(writeMax)) "
-                    + "(--proxy-write-timeout)"
-            }
-        } else {
-            unsent.bytes = 0
+        let channel = context.channel
+        let takenBytes = writtenBytes - channel.undeliveredBytes
+        if takenBytes > progress.bytes || channel.queuedBytes == 0 { progress = (takenBytes, now) }
+        if let writeMax, now - progress.at > writeMax {
+            return "it accepted no request data for \(Self.text(writeMax)) (--proxy-write-timeout)"
         }
         if let readMax, !isReadHeld, isRequestOver, now - lastRead > readMax {
             return "it sent nothing for \(Self.text(readMax)) (--proxy-read-timeout)"
         }
         return nil
-    }
-
-    private func unsentBytes(_ context: ChannelHandlerContext) -> Int? {
-        try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)
     }
 
     private static func text(_ time: TimeAmount) -> String {

@@ -72,6 +72,12 @@ struct EndpointSelector {
         endpoints.append(endpoint)
     }
 
+    /// Prefers the other endpoints, but skips none.
+    mutating func demote(_ url: EndpointURL) {
+        guard let position = endpoints.firstIndex(where: { $0.url == url }) else { return }
+        endpoints.append(endpoints.remove(at: position))
+    }
+
     mutating func worked(_ url: EndpointURL) {
         guard let position = endpoints.firstIndex(where: { $0.url == url }),
             endpoints[position].failure != nil

@@ -29,6 +29,11 @@ extension FrontHandler {
             server.failed(Refusal.Try(url: backend.url, problem: problem))
         }
         guard var current, let context else { return }
+        if let backend = current.backend, current.isPrompt,
+            [.internalServerError, .serviceUnavailable].contains(head.status)
+        {
+            server.leftUnserved(by: backend.url)
+        }
         self.current = nil
         current.exchange.answered()
         current.status = head.status.code

@@ -27,10 +27,17 @@ final class FrontHandler: ChannelDuplexHandler {
         var status: UInt = 0
         /// Whether the end of the connection marks the end of the body.
         var endsWithConnection = false
+
+        /// Whether a member in good order responds soon, and not with a server error.
+        var isPrompt: Bool { !isWatch && head.uri.hasPrefix("/v2/keys") }
     }
+
+    /// In nanoseconds. A client that leaves sooner says nothing about the member.
+    private static let patienceMin: Int64 = 900_000_000
 
     let server: ProxyServer
     private let leftover: DecoderLeftover
+    private let isSecure: Bool
     var context: ChannelHandlerContext?
     var current: Current?
     private var currentNumber = 0
@@ -48,8 +55,8 @@ final class FrontHandler: ChannelDuplexHandler {
     private var partsInRead = 0
     var timeouts: ConnectionTimeouts
 
-    init(_ server: ProxyServer, _ leftover: DecoderLeftover) {
-        (self.server, self.leftover) = (server, leftover)
+    init(_ server: ProxyServer, _ leftover: DecoderLeftover, isSecure: Bool) {
+        (self.server, self.leftover, self.isSecure) = (server, leftover, isSecure)
         timeouts = ConnectionTimeouts(now: server.now)
     }
 
@@ -68,10 +75,19 @@ final class FrontHandler: ChannelDuplexHandler {
     private func leave() {
         guard context != nil else { return }
         context = nil
+        noteGivingUp()
         current?.backend?.abandon()
         current = nil
         queue.removeAll()
         server.remove(self)
+    }
+
+    /// Most clients give up before a member without a quorum reports its timeout.
+    private func noteGivingUp() {
+        guard let current, let backend = current.backend, current.isPrompt, current.status == 0,
+            current.exchange.hasEnded, server.now - current.startedAt >= Self.patienceMin
+        else { return }
+        server.leftUnserved(by: backend.url)
     }
 
     // MARK: - From the client
@@ -147,6 +163,7 @@ final class FrontHandler: ChannelDuplexHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case .inputClosed? = event as? ChannelEvent {
             hasInputEnded = true
+            noteGivingUp()
             // Without a pending answer, or on a watch, a half-closed connection counts as closed.
             if current?.isWatch ?? !awaitsReader { stop() } else { passOnEndOfInput() }
         }
@@ -239,7 +256,7 @@ final class FrontHandler: ChannelDuplexHandler {
         timeouts.began(at: server.now)
         if let fault = facts.fault(version: head.version) { return refuse(LocalAnswer(fault)) }
         if hasInputEnded, current?.isWatch == true { return close() }
-        if let local = server.localAnswer(to: head) {
+        if let local = server.localAnswer(to: head, isSecure: isSecure) {
             current?.local = local
             current?.exchange.finish()
             // A client that waits for `100 Continue` does not need to send the body.

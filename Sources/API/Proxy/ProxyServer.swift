@@ -73,7 +73,7 @@ package final class ProxyServer {
     }
 
     /// Sets up an accepted connection.
-    package func initialize(_ channel: any Channel) throws {
+    package func initialize(_ channel: any Channel, isSecure: Bool = false) throws {
         guard hasRoom() else {
             return try channel.pipeline.syncOperations.addHandler(
                 ConnectionRefusal(limit: configuration.port.connectionsMax, by: "proxy"))
@@ -90,7 +90,7 @@ package final class ProxyServer {
         let decoder = RequestDecoder(configuration.port, leftover: leftover)
         try channel.pipeline.syncOperations.addHandlers(
             HTTPResponseEncoder(configuration: framing), ByteToMessageHandler(decoder),
-            FrontHandler(self, leftover))
+            FrontHandler(self, leftover, isSecure: isSecure))
     }
 
     /// Stops accepting requests and lets pending ones finish within `stopTimeout`. The future
@@ -252,6 +252,9 @@ package final class ProxyServer {
         return "it leads back to this proxy, or to another one"
     }
 
+    /// A member that is frozen or cut off from its peers still accepts connections.
+    func leftUnserved(by url: EndpointURL) { selector.demote(url) }
+
     func refused(_ refusal: Refusal, _ method: String) {
         meter.refused(method, refusal.label)
         // Omits the endpoints' errors, which differ each time and would keep lines from being
@@ -263,8 +266,8 @@ package final class ProxyServer {
 
     /// Returns the proxy's own answer, or nil to forward the request. The order is etcd's: a
     /// read-only proxy serves metrics, and refuses all methods but GET.
-    func localAnswer(to head: HTTPRequestHead) -> LocalAnswer? {
-        if !hostNames.admits(head.headers) {
+    func localAnswer(to head: HTTPRequestHead, isSecure: Bool) -> LocalAnswer? {
+        if !isSecure, !hostNames.admits(head.headers) {
             return .misdirected(HostNames.refusal(head.headers))
         }
         let path = head.uri.prefix { $0 != "?" }

@@ -189,8 +189,11 @@ package enum Daemon {
         } catch {
             guard let peers = error.fallback else { throw error }
             write(error.notes)
+            var proxy = configuration
+            proxy.proxy.mode = .on
+            try security.admitCallers(as: proxy)
             return try serveProxy(
-                reservation.becomingProxy(configuration), configuration, .clusterFull(peers),
+                reservation.becomingProxy(configuration), proxy, .clusterFull(peers),
                 security, manager, started)
         }
     }

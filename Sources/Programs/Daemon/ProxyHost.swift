@@ -84,9 +84,9 @@ final class ProxyHost: Sendable {
         var bound: [EndpointURL] = []
         for port in ports {
             let listener = port.listener
-            try port.serve(secure: secure) { channel, _ in
+            try port.serve(secure: secure) { channel, isSecure in
                 try channel.pipeline.syncOperations.addHandler(GRPCRefusal(noGRPC, isAlone: false))
-                try running.value.server.initialize(channel)
+                try running.value.server.initialize(channel, isSecure: isSecure)
             }
             for url in port.urls { log.info("proxy: listening for client requests on \(url)") }
             bound.append(listener.url)

@@ -119,7 +119,6 @@ extension ServerConfiguration {
         settings.unreadBytesMax = memoryLimit.map { $0 / 3 }
         // Each client needs a connection to a member.
         settings.port = clientPort(descriptorsEach: 2).connections
-        if listenClientURLs.allSatisfy({ $0.scheme == .https }) { settings.port.hostNames = [] }
         return settings
     }
 }

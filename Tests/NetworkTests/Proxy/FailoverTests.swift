@@ -31,6 +31,32 @@ import Testing
         try await proxy.stop()
     }
 
+    @Test func leavesAMemberThatCannotServe() async throws {
+        let alone = try await FakeMember.start { _ in
+            .text("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n")
+        }
+        let proxy = try await TestProxy.start([alone.url, FakeMember.answering("here").url])
+        for path in ["/v3/kv/range", "/v2/keys/a"] {
+            #expect(try await proxy.get(path).hasPrefix("HTTP/1.1 500"))
+        }
+        #expect(try await proxy.get("/v2/keys/a").hasSuffix("here"))
+        try await proxy.stop()
+    }
+
+    @Test func leavesAMemberWhoseClientsGiveUp() async throws {
+        let frozen = try await FakeMember.start { _ in .nothing }
+        let member = try await FakeMember.answering("here")
+        let proxy = try await TestProxy.start([frozen.url, member.url])
+        try await Poll.until("the next member") {
+            let client = try await proxy.client()
+            try await client.get("/v2/keys/a")
+            try await Task.sleep(for: .seconds(1))
+            await client.close()
+            return !member.requests.isEmpty
+        }
+        try await proxy.stop()
+    }
+
     @Test func doesNotRepeatUnansweredWrite() async throws {
         let deaf = try await FakeMember.start { _ in .close }
         let member = try await FakeMember.answering("here")
