@@ -90,6 +90,34 @@ import Testing
         try kvctl.expect("\(dump) store \(archive) --path /a --values | grep -o '\"3\"'", "\"3\"\n")
     }
 
+    @Test func unsentFilesOfAVolumeThatReturnsAreSent() throws {
+        let place = try TemporaryDirectory()
+        let (archive, away, remote) = (place.path("archive"), place.path("away"), place.path("to"))
+        let send = #"sh -c 'cd "$0" && install -D "$1" "$2"'"#
+        let (cluster, kvctl) = try KvctlSession.started(
+            extra: MemberSetup.fastTiming + [
+                "--wal-archive", archive, "--wal-archive-interval=50ms",
+                "--wal-archive-command", "\(send) \(remote)",
+            ])
+        func write(_ value: Int, until condition: String) throws {
+            try kvctl.expect("kvctl set /a \(value)", "")
+            try waitUntil(condition) { try kvctl.run(condition).status == 0 }
+        }
+        func has(_ value: Int, in source: String) -> String {
+            "\(dump) store \(source) --path /a --values | grep '\"\(value)\"'"
+        }
+        try write(1, until: has(1, in: archive))
+        let folder = try #require(FileManager.default.contentsOfDirectory(atPath: archive).first)
+        try kvctl.expect("mv \(archive) \(away) && mkdir \(archive)", "")
+        try write(2, until: has(2, in: archive))
+        try kvctl.expect("mkdir \(remote)", "")
+        try write(3, until: "ls \(remote)/*/*.ksnap && \(has(3, in: remote))")
+        cluster.members[0]?.kill(SIGSTOP)
+        try kvctl.expect("rm -r \(archive) && mv \(away) \(archive)", "")
+        cluster.members[0]?.kill(SIGCONT)
+        try write(4, until: has(4, in: "\(remote)/\(folder)"))
+    }
+
     @Test func undoAndRecoverTakeOnlyTheirOwnClustersHistory() throws {
         let place = try TemporaryDirectory()
         let (archive, backup) = (place.path("archive"), place.path("backup"))

@@ -45,6 +45,8 @@ public struct StorageError: Error, Equatable, Sendable, CustomStringConvertible 
     public var isMissing: Bool { code == ENOENT }
     /// Whether permissions, or a file in a directory's place, block the path.
     package var isDenied: Bool { code == EACCES || code == EPERM || code == ENOTDIR }
+    /// Whether the process or the system lacks descriptors or memory.
+    package var isShortage: Bool { code == EMFILE || code == ENFILE || code == ENOMEM }
     /// Whether the file system does not support the call.
     var isUnsupported: Bool { code == EINVAL || code == ENOTSUP || code == ENOSYS }
 

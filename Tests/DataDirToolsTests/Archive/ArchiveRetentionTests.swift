@@ -30,6 +30,35 @@ import V3Store
         #expect(try site.verify().isWell)
     }
 
+    @Test func aClockThatIsAheadRemovesNothingEarly() throws {
+        let member = try pruning(ArchivingMember(site, name: 1)).run(1...7)
+        var mark = try member.run(8...8, archives: false).mark(at: 1008)
+        mark.clockLead = 1_000_000_000_000
+        try member.round(mark, member.state.image())
+        #expect(try site.state(.index(5)).contentHash == member.hashes[5])
+        try member.run(9...30)
+        #expect(site.refusal(.index(5)).contains("does not have that point"))
+    }
+
+    /// A long pass would let each state stall before its job begins.
+    @Test func noSnapshotWaitsForAPass() throws {
+        let member = pruning(try ArchivingMember(site, name: 1))
+        var (jobCount, passCount) = (0, 0)
+        for second in 1...30 {
+            let mark = try member.run(second...second, archives: false).mark(at: Double(second))
+            let state = ArchivedState(member.state.image(), mark.header)
+            func report(_ event: ArchiveRounds<SimulatedStorage>.Event) {
+                guard case .pruned = event else { return }
+                passCount += 1
+                state.drop()
+            }
+            guard let job = try member.rounds.run(to: mark, state, report) else { continue }
+            member.rounds.finish(job, bytes: try job.write(), report)
+            jobCount += 1
+        }
+        #expect(jobCount > 3 && passCount > 3)
+    }
+
     @Test(arguments: [[1, 2], [0, 0], [1, 1]] as [[UInt64]], ["other", Cluster.defaultToken])
     func anotherHistoryStays(names: [UInt64], token: String) throws {
         let lost = try ArchivingMember(site, name: names[0], token: token).run(1...2, value: "b")

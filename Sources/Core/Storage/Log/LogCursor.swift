@@ -214,12 +214,20 @@ package enum LogCursorError: Error, Equatable, Sendable, CustomStringConvertible
     case tooLong
     case damaged(String)
 
-    init(_ error: StorageError) { self = error.isMissing ? .gone : .damaged("\(error)") }
+    /// The process lacks descriptors or memory for now.
+    case shortage(String)
+
+    init(_ error: StorageError) {
+        self =
+            error.isShortage
+            ? .shortage("\(error)") : error.isMissing ? .gone : .damaged("\(error)")
+    }
 
     package var description: String {
         switch self {
         case .gone: "the log on disk starts after that entry"
         case .tooLong: "the log from there on is larger than a snapshot"
+        case .shortage(let text): "the log on disk cannot be read now (\(text))"
         case .damaged(let text): "the log on disk is damaged (\(text))"
         }
     }

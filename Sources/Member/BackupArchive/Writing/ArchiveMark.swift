@@ -10,6 +10,8 @@ package struct ArchiveMark: Sendable {
     package let history: ClusterHistory
     /// A change begins a new folder. See `MemberState.historyNumber`.
     package var historyNumber: UInt64
+    /// The nanoseconds by which the wall clock may be ahead. Retention does not count them.
+    package var clockLead: Int64 = 0
     let stamps: [TimeStamp]
 
     /// - Parameter now: the wall clock in Unix nanoseconds.

@@ -68,9 +68,10 @@ package final class ArchiveRounds<IO: FileStorage> {
         if exchange(&historyNumber, with: mark.historyNumber) != mark.historyNumber {
             writer.abandonFolder()
         }
-        var hasFailed = true
-        // A round that fails on a full volume needs the retention most.
-        defer { prune(at: mark, isUrgent: hasFailed, report) }
+        var (hasFailed, job) = (true, SnapshotJob?.none)
+        // A round that fails on a full volume needs the retention most. A job does not wait for
+        // it, because its state would count as stalled.
+        defer { if job == nil { prune(at: mark, isUrgent: hasFailed, report) } }
         let isArchived = try archive(through: mark, state, report)
         hasFailed = false
         guard isArchived else { return nil }
@@ -82,19 +83,21 @@ package final class ArchiveRounds<IO: FileStorage> {
             return nil
         }
         (isWritingSnapshot, wantsSnapshot) = (true, false)
-        return SnapshotJob(folder: folder, file: mark.snapshotFile, state: state)
+        job = SnapshotJob(folder: folder, file: mark.snapshotFile, state: state)
+        return job
     }
 
     /// - Parameter bytes: the result of `SnapshotJob.write`; nil if it failed.
-    package func finish(_ job: SnapshotJob, bytes: Int?) {
+    package func finish(_ job: SnapshotJob, bytes: Int?, _ report: (Event) -> Void = { _ in }) {
         assert(isWritingSnapshot, "each job is finished once")
         (isWritingSnapshot, wantsSnapshot) = (false, wantsSnapshot || bytes == nil)
-        guard let bytes else {
+        if let bytes {
+            owesSnapshot = false
+            writer.noteSnapshot(job.file, bytes: bytes)
+        } else {
             prunedAt = 0
-            return
         }
-        owesSnapshot = false
-        writer.noteSnapshot(job.file, bytes: bytes)
+        if let archived { prune(at: archived, isUrgent: false, report) }
     }
 
     /// Returns false if the archive waits for a state.
@@ -126,7 +129,8 @@ package final class ArchiveRounds<IO: FileStorage> {
         prunedAt = now
         do throws(BackupError) {
             let count = try policy.prune(
-                before: now - age, of: mark.history, writing: writer.folder?.name)
+                before: now - age - min(now, mark.clockLead), of: mark.history,
+                writing: writer.folder?.name)
             if count > 0 { report(.pruned(fileCount: count)) }
         } catch {
             report(.notPruned(error))

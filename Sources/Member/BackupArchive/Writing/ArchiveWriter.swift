@@ -63,6 +63,7 @@ final class ArchiveWriter<IO: FileStorage> {
         let wanted = log(upTo: mark).request(from: last.end.index + 1, bytesMax: .max)
         let encoder = EntryEncoder(mark.header, label)
         if let gap = try Self.copy(wanted, from: &reader, through: encoder, to: file, in: folder) {
+            if case .shortage = gap.error { throw BackupError("\(gap.error)") }
             self.last = nil
             return .needsSnapshot(reason: "entry \(gap.index) cannot be archived: \(gap.error)")
         }
@@ -137,7 +138,7 @@ final class ArchiveWriter<IO: FileStorage> {
 
     /// Whether a new snapshot is due, which keeps a restore short and lets old files go.
     func wantsSnapshot(now: Int64, ageMax: Int64) -> Bool {
-        last == nil || now - snapshot.time >= ageMax
+        last == nil || abs(now - snapshot.time) >= ageMax
             || snapshot.logBytes >= max(256 << 20, 8 * snapshot.fileBytes)
     }
 

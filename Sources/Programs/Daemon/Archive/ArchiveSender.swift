@@ -19,6 +19,8 @@ final class ArchiveSender: Sendable {
         var items: [Item] = []
         /// Whether the archive may have unsent files that are not in `items`.
         var needsListing = true
+        /// The folders that the last listing saw. Another can be on a volume that has returned.
+        var listed: Set<String> = []
         var waitingSince: Int64?
         var failure: String?
         var failureCount: UInt64 = 0
@@ -49,8 +51,11 @@ final class ArchiveSender: Sendable {
     /// Whether files wait for a command that works.
     var isSending: Bool { queue.withLock { $0.waitingSince != nil && $0.failure == nil } }
 
+    /// Takes note of each new file, and sends it if it is of this kind.
     func send(_ file: ArchiveFile, in folder: ArchiveFolder<PosixStorage>) {
         queue.withLockAndWake { queue in
+            if !queue.listed.contains(folder.name) { queue.needsListing = true }
+            guard file.kind == kind else { return }
             queue.waitingSince = queue.waitingSince ?? MachineClock.monotonicNanoseconds
             if queue.items.count >= Self.itemsMax { queue.needsListing = true }
             if !queue.needsListing { queue.items.append(Item(folder: folder, file: file)) }
@@ -96,7 +101,9 @@ final class ArchiveSender: Sendable {
     private func step() throws {
         guard let item = queue.withLock({ $0.items.first }) else { return try list() }
         let path = item.folder.path(of: item.file)
-        guard let original = try? PosixStorage().open(path, for: .reading) else {
+        let original: PosixStorage.File
+        do { original = try PosixStorage().open(path, for: .reading) } catch {
+            guard error.isMissing else { throw error }
             // The directory is gone or was replaced.
             MachineClock.sleep(nanoseconds: 1_000_000_000)
             return queue.withLock { ($0.items, $0.needsListing) = ([], true) }
@@ -116,13 +123,15 @@ final class ArchiveSender: Sendable {
 
     /// Finds the unsent files, also those of earlier runs.
     private func list() throws(BackupError) {
-        queue.withLock { $0.needsListing = false }
-        var found: [Item] = []
+        // A file that comes during the listing causes another.
+        queue.withLock { ($0.needsListing, $0.listed) = (false, []) }
+        var (found, listed) = ([Item](), Set<String>())
         do throws(BackupError) {
             // The first round makes the directory.
             let exists = (try? PosixStorage().kind(of: archive)) != nil || waitingSince != nil
             let folders = exists ? try ArchiveFolder.all(in: archive, PosixStorage()) : []
             for folder in folders where folder.isOf(owner) && found.count <= Self.itemsMax {
+                listed.insert(folder.name)
                 let sent = folder.sent(kind)
                 found += try folder.files().filter { $0.kind == kind && !sent.covers($0) }
                     .prefix(Self.itemsMax + 1).map { Item(folder: folder, file: $0) }
@@ -131,14 +140,14 @@ final class ArchiveSender: Sendable {
             queue.withLock { ($0.items, $0.needsListing) = ([], true) }
             throw error
         }
-        let names = Set(found.map(\.name))
         queue.withLock { queue in
             let isCut = found.count > Self.itemsMax
-            // Files that came during the listing are later than all others.
-            queue.items = found + (isCut ? [] : queue.items.filter { !names.contains($0.name) })
+            (queue.items, queue.listed) = (found, listed)
             queue.needsListing = queue.needsListing || isCut
             let since = queue.waitingSince ?? MachineClock.monotonicNanoseconds
-            queue.waitingSince = queue.items.isEmpty ? nil : since
+            if !found.isEmpty || !queue.needsListing {
+                queue.waitingSince = found.isEmpty ? nil : since
+            }
         }
     }
 }

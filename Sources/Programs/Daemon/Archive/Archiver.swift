@@ -186,7 +186,6 @@ final class Archiver: Sendable {
             do throws(BackupError) {
                 bytes = try job.write()
                 wrote(job.file, in: job.folder)
-                note(nil, in: \.snapshotFailure)
             } catch {
                 note("\(error)", in: \.snapshotFailure)
             }
@@ -194,7 +193,7 @@ final class Archiver: Sendable {
             // Each attempt may fill the volume, which the logs need.
             if bytes == nil { MachineClock.sleep(nanoseconds: 30_000_000_000) }
             rounds.submit { [self, bytes] in
-                own.rounds.finish(job, bytes: bytes)
+                own.rounds.finish(job, bytes: bytes, report)
                 publish()
             }
         }
@@ -204,8 +203,11 @@ final class Archiver: Sendable {
 
     private func wrote(_ file: ArchiveFile, in folder: ArchiveFolder<PosixStorage>) {
         shared.withLock { $0.fileCount += 1 }
-        if file.kind == .snapshot { log.info("archived a snapshot as \(folder.path(of: file))") }
-        senders[file.kind]?.send(file, in: folder)
+        if file.kind == .snapshot {
+            log.info("archived a snapshot as \(folder.path(of: file))")
+            note(nil, in: \.snapshotFailure)
+        }
+        for sender in senders.values { sender.send(file, in: folder) }
     }
 
     private func forget(_ state: ArchivedState) {

@@ -43,7 +43,7 @@ extension Host {
         case nil: simulator.coverage.count(.logRead)
         case .gone?: simulator.coverage.count(.logReadGone)
         case .tooLong?: simulator.coverage.count(.logReadTooLong)
-        case .damaged(let text)?:
+        case .damaged(let text)?, .shortage(let text)?:
             simulator.coverage.count(.logReadDamaged)
             simulator.trace.note(simulator.now) { "\(id) cannot read its log: \(text)" }
             let hasDiskFaults = simulator.scenario.profile.faults.contains {
