@@ -104,6 +104,20 @@ import Testing
         #expect(verified.text.contains("\(name): DAMAGED: "))
     }
 
+    @Test func statFailsIfTheOnlySnapshotIsDamaged() throws {
+        let member = try MemberFixture()
+        try member.fill(10, second: 1)
+        let target = "\(member.directory.path)/new"
+        _ = try run(restoration(member.path, target, "a"))
+        let snapshots = SnapshotDirectory("\(target)/member/snap", storage: member.storage)
+        let path = try snapshots.path(of: #require(snapshots.list().first))
+        try member.storage.open(path, for: .updating).truncate(sizeBytes: 100)
+        let report = try Captured.run { output, progress throws(DumpError) in
+            try MemberReport.run(target, isJSON: false, PosixStorage(), output, progress)
+        }
+        #expect(!report.isWell && report.text.contains("refused"))
+    }
+
     /// The archive was switched on late, so it lacks the first segments.
     @Test func readsAPurgedSnapshotFromTheArchive() throws {
         let member = try MemberFixture(segmentBytes: 16 << 10)
@@ -189,17 +203,17 @@ import Testing
         #expect(saved == (entriesSince > 0 ? forced : parent))
     }
 
-    @Test func backupVerifyRestore() throws {
+    @Test(arguments: ["backup", "monday.snap"]) func backupVerifyRestore(name: String) throws {
         let member = try MemberFixture()
         try member.fill(50, second: 1)
-        let file = "\(member.directory.path)/backup"
+        let file = "\(member.directory.path)/\(name)"
         let said = try backup(member, file).text
         #expect(said.contains("index 52 (term 1)"))
         #expect(said.contains("hash \(Self.hash(member.state))"))
         #expect(try member.verify(file).isWell)
         // An existing file is not replaced, and no temporary file is left.
         #expect(throws: DumpError.self) { try backup(member, file) }
-        #expect(try !member.storage.list(member.directory.path).contains("backup.tmp"))
+        #expect(try !member.storage.list(member.directory.path).contains("\(name).tmp"))
 
         var hashes: Set<String> = []
         for name in ["a", "b"] {
@@ -364,6 +378,11 @@ import Testing
         for captured in [saved, restored] {
             #expect(captured.lines[0].hasPrefix("\(member.path): "), "\(captured.text)")
         }
+        (backup.file, backup.isJSON) = ("\(member.directory.path)/second", true)
+        let json = try Captured.run { [backup] output, progress throws(DumpError) in
+            try backup.run(PosixStorage(), output, progress)
+        }
+        #expect(json.text.contains(#""notes":[""#))
     }
 
     // MARK: Beside a running server

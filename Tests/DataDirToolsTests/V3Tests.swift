@@ -1,3 +1,4 @@
+import Cluster
 import DataDirTools
 import EtcdFiles
 import RaftModel
@@ -144,6 +145,25 @@ import V3Store
         try member.storage.open(EtcdDatabaseName.etcdsPath(in: path), for: .updating).truncate(
             sizeBytes: 8192)
         #expect(try member.verify(path).text.contains("db: DAMAGED"))
+    }
+
+    @Test func theLogOfAnEtcd3IsNoSourceWithoutItsDatabase() throws {
+        try Fixture.unpack("v3.4.23-v3-auth", into: member.directory)
+        let (path, wal) = ("\(member.directory.path)/v3.4.23-v3-auth", member.directory.path("log"))
+        try member.storage.rename("\(path)/member/wal", to: wal)
+        let error = #expect(throws: DumpError.self) { try restore(wal) }
+        #expect(error?.description.contains("--wal-dir") == true)
+        #expect(try !restore(wal) { $0.dropsV3 = true }.isOn)
+    }
+
+    /// A member that has joined an etcd 3 has no database, and at first no snapshot.
+    @Test func aSharedLogHasTheV3DataByItself() throws {
+        try Fixture.unpack("v3.4.23-v3-auth", into: member.directory)
+        let path = "\(member.directory.path)/v3.4.23-v3-auth"
+        try member.storage.remove(EtcdDatabaseName.etcdsPath(in: path))
+        try SharedLogFile(in: "\(path)/member", storage: member.storage).save(
+            #require(EtcdRelease(SemanticVersion(3, 5, 30))))
+        #expect(try restore(path).keys.keyCount == 1)
     }
 
     /// etcd's log ends with entry 52.

@@ -25,6 +25,7 @@ package struct LoadedSnapshot: Sendable {
             contents = try DatabaseContents(
                 path, storage: storage, within: memory, progress: progress)
         } catch {
+            if case .changing = error { throw .changing("\(error).") }
             guard case .damaged(_, let problem) = error else { throw .unreadable("\(error).") }
             throw .damaged("\(path): \(problem). Use another snapshot or a backup.")
         }
@@ -37,14 +38,16 @@ package struct LoadedSnapshot: Sendable {
             stateBytes: contents.fileBytes, isDatabase: true)
     }
 
-    /// Reads the file at `path`. A name that ends in `.snap` is etcd's.
+    /// Reads the file at `path`. A name that ends in `.snap` is etcd's, unless it is a backup's.
     ///
     /// - Parameter progress: called with the size of each piece of the state that was read.
     package static func read<IO: FileStorage>(
         _ path: String, storage: IO, within memory: MemoryCeiling = .unlimited,
         progress: LoadProgress = { _ in }
     ) throws(SnapshotLoadError) -> LoadedSnapshot {
-        if path.hasSuffix(".snap") { return try readEtcd(path, storage, memory, progress) }
+        if path.hasSuffix(".snap"), !SnapshotReader.recognizes(path, storage: storage) {
+            return try readEtcd(path, storage, memory, progress)
+        }
         let reader: SnapshotReader<IO>
         do throws(SnapshotError) { reader = try SnapshotReader(path, storage: storage) } catch {
             throw SnapshotLoadError(error)
@@ -101,6 +104,8 @@ package enum SnapshotLoadError: Error, CustomStringConvertible {
     case damaged(String)
     /// The disk failed, or a later kvd wrote the file.
     case unreadable(String)
+    /// A running etcd writes the file.
+    case changing(String)
     case memoryShortage
 
     init(_ error: SnapshotError) {
@@ -111,7 +116,7 @@ package enum SnapshotLoadError: Error, CustomStringConvertible {
 
     package var description: String {
         switch self {
-        case .damaged(let text), .unreadable(let text): text
+        case .damaged(let text), .unreadable(let text), .changing(let text): text
         case .memoryShortage: "\(MemoryShortage())"
         }
     }

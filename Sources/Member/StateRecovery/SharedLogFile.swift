@@ -1,4 +1,5 @@
 package import Cluster
+package import StateMachine
 package import StorageIO
 
 /// The file `member/etcd3-peers`: one line with `SharedLog.release`. It is written before a member
@@ -29,5 +30,14 @@ package struct SharedLogFile<IO: FileStorage>: Sendable {
     /// Replaces the file, durably. A crash leaves either the old or the new one.
     package func save(_ release: EtcdRelease) throws(StorageError) {
         try storage.replaceText(at: path, with: "\(release.text)\n")
+    }
+
+    /// A snapshot's release goes first, because the entries after it were applied by its rules.
+    ///
+    /// - Parameter given: takes the place of this file's.
+    package func recall(into state: MemberState, given: EtcdRelease? = nil) throws(RecoveryError) {
+        guard state.logMode.release == nil, state.logMode != .own || EtcdImport.isOpen(for: state)
+        else { return }
+        if let release = given == nil ? try read() : given { state.shareLog(with: release) }
     }
 }

@@ -26,7 +26,8 @@ extension StartingPoint {
             isImport = try EtcdImport.run(
                 into: state, isSnapshotOwn: hasOwnSnapshot, directory, within: options.memory,
                 options.logger)
-            try recallSharedLog(directory, given: options.etcdRelease)
+            try SharedLogFile(in: directory.memberPath, storage: directory.storage)
+                .recall(into: state, given: options.etcdRelease)
         }
         let tail = appliesAll || isImport ? KeptTail(entryCount: 0) : options.keptTail
         try replay.run(verified.log, keeping: tail, storage: directory.storage)
@@ -36,19 +37,5 @@ extension StartingPoint {
             do { try options.memory.require(laterBytes) } catch { throw .memoryShortage }
         }
         return (replay, isImport)
-    }
-
-    /// A snapshot's release goes first, because the entries after it were applied by its rules.
-    private func recallSharedLog(_ directory: DataDirectory<IO>, given: EtcdRelease?)
-        throws(RecoveryError)
-    {
-        guard state.logMode.release == nil, state.logMode != .own || EtcdImport.isOpen(for: state)
-        else { return }
-        let file = SharedLogFile(in: directory.memberPath, storage: directory.storage)
-        if let given {
-            state.shareLog(with: given)
-        } else if let release = try file.read() {
-            state.shareLog(with: release)
-        }
     }
 }

@@ -39,11 +39,11 @@ package struct Backup {
             image, header, to: file, storage: storage, progress)
         progress.end()
         if !isJSON { for note in source.notes { output.line("\(directory): \(note)") } }
-        report(image, fileBytes, to: output)
+        report(image, fileBytes, notes: source.notes, to: output)
         return true
     }
 
-    private func report(_ image: StateImage, _ bytes: Int, to output: Output) {
+    private func report(_ image: StateImage, _ bytes: Int, notes: [String], to output: Output) {
         let hash = ByteText.hex(image.contentHash, digits: 16)
         guard isJSON else {
             return output.line(
@@ -58,6 +58,7 @@ package struct Backup {
         line.string("hash", hash)
         line.number("bytes", bytes)
         V3Summary(image.v3).add(to: &line)
+        if !notes.isEmpty { line.strings("notes", notes) }
         output.line(line)
     }
 }

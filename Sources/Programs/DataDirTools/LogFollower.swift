@@ -26,6 +26,8 @@ final class LogFollower {
     private(set) var problem: Problem?
     /// Whether the target has been reached.
     private(set) var isDone = false
+    /// Whether an etcd 3 has written to v3 in an entry that had no effect here.
+    private(set) var hasSkippedV3 = false
     /// For a time. The follower stops at the next SYNC, which can be after the search's result.
     private(set) var search: TimeSearch?
 
@@ -104,6 +106,7 @@ final class LogFollower {
             isDone = true
             return
         }
+        if !state.v3.isOn, EtcdLogSign(entry) == .v3Write { hasSkippedV3 = true }
         if let text = replayed.follow(entry, on: state) {
             problem = .broken(text)
             return

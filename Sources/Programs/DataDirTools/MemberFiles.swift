@@ -92,8 +92,8 @@ package struct MemberFiles: Equatable, Sendable {
     }
 
     private static func parent(ofLog path: String, _ storage: some FileStorage) -> String? {
-        guard let slash = path.lastIndex(of: "/"), path[slash...] == "/wal" else { return nil }
-        let parent = String(path[..<slash])
+        guard path.split(separator: "/").last == "wal" else { return nil }
+        let parent = parentPath(of: path)
         return (try? storage.kind(of: "\(parent)/snap")) == .directory ? parent : nil
     }
 

@@ -21,7 +21,7 @@ package struct MemberReport {
     /// The state at the end of the committed log.
     private let state: Result<MemberState, DumpError>
 
-    /// Returns false if the log is damaged.
+    /// Returns false if the log is damaged, or the member's files yield no state.
     package static func run(
         _ path: String, wal: String? = nil, isJSON: Bool, _ storage: some FileStorage,
         _ output: Output, _ progress: Progress
@@ -30,6 +30,7 @@ package struct MemberReport {
         let report = try MemberReport(files, storage, progress)
         progress.end()
         if isJSON { output.line(report.json) } else { report.write(to: output) }
+        if case .failure = report.state, files.memberPath != nil { return false }
         return report.check.isWhole
     }
 
@@ -59,7 +60,8 @@ package struct MemberReport {
         // The log comes last, so it contains what the other files refer to.
         check = try LogCheck.run(files, storage, progress)
         do throws(DumpError) {
-            state = .success(try StateSource.load(files, .init(), storage, progress).state)
+            let options = StateSource.Options(importsEtcdData: files.memberPath != nil)
+            state = .success(try StateSource.load(files, options, storage, progress).state)
         } catch {
             state = .failure(error)
         }

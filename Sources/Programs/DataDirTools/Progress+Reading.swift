@@ -77,10 +77,22 @@ extension Progress {
         let state = MemberState()
         state.acceptsAnyVersion = true
         if let snapshot { state.restore(snapshot.image, monotonic: 0) }
-        guard importsEtcdData, EtcdImport.isOpen(for: state), let snapPath = files.snapPath else {
-            return state
+        guard importsEtcdData, let member = files.memberPath else { return state }
+        if EtcdImport.isOpen(for: state) {
+            let base = EtcdImport.Base(index: state.appliedIndex, isOwn: snapshot?.header != nil)
+            try importDatabase(into: state, after: base, files, for: target, storage)
         }
-        let base = EtcdImport.Base(index: state.appliedIndex, isOwn: snapshot?.header != nil)
+        try DumpError.catching { () throws(RecoveryError) in
+            try SharedLogFile(in: member, storage: storage).recall(into: state)
+        }
+        return state
+    }
+
+    private func importDatabase(
+        into state: MemberState, after base: EtcdImport.Base, _ files: MemberFiles,
+        for target: RestorePoint, _ storage: some FileStorage
+    ) throws(DumpError) {
+        guard let snapPath = files.snapPath else { return }
         try DumpError.catching { () throws(RecoveryError) in
             let source = try EtcdImport(
                 snapPath: snapPath, walPath: files.walPath, after: base, storage: storage,
@@ -91,7 +103,6 @@ extension Progress {
             begin("reading \(source.databasePath)", totalBytes: 0)
             try source.load(into: state, storage: storage, within: memory, progress: reached)
         }
-        return state
     }
 
     /// Returns the newest intact snapshot, or nil if there is none.

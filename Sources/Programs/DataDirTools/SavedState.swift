@@ -56,6 +56,10 @@ struct SavedState {
         guard let log = try progress.readCopiedLog(files, after: snapshot, mark: mark, storage)
         else { return nil }
         try apply(log.entries, to: state, files)
+        let lacksDatabase = importsEtcdData && files.memberPath == nil && !state.v3.isOn
+        if lacksDatabase, log.entries.contains(where: { EtcdLogSign($0) == .v3Write }) {
+            return nil
+        }
         let notes = try log.notes + files.flaws(storage).map(\.note)
         return SavedState(state: state, cluster: log.metadata.clusterID, notes: notes)
     }

@@ -174,6 +174,11 @@ struct StateSource {
         case nil: break
         }
         try check(target, follower, scan, files, passedOver)
+        if options.importsEtcdData, files.memberPath == nil, follower.hasSkippedV3 {
+            throw DumpError(
+                "\(files.walPath) is the log of an etcd 3, whose v3 data are in its data dir. Name "
+                    + "that, and the log with --wal-dir.")
+        }
         if let search = follower.search {
             return try settle(search, follower, files, loaded, options, storage, progress)
         }
@@ -225,8 +230,8 @@ struct StateSource {
             tail: follower.replay.entries)
     }
 
-    /// The log records a forced start only with the next SYNC. Without this, the entries until then
-    /// would count as the parent's.
+    /// The log may record a forced start only with the next SYNC. Without this, the entries until
+    /// then would count as the parent's.
     private static func learnForcedStart(of noted: ClusterHistory, in state: MemberState) {
         guard noted.origin == .forced, noted.generation > state.history.generation,
             state.appliedIndex > noted.fork.index

@@ -184,10 +184,8 @@ package struct Verification<IO: FileStorage> {
                 path, storage: storage, within: progress.memory, progress: progress.reached)
             ok(path, V3Summary(loaded.image.v3).text)
         } catch {
-            guard case .damaged(let text) = error else {
-                return output.line("\(path): INCOMPLETE: \(error)")
-            }
-            bad(path, DumpError(text).description(without: path))
+            if case .changing = error { return output.line("\(path): INCOMPLETE: \(error)") }
+            bad(path, DumpError("\(error)").description(without: path))
         }
     }
 

@@ -113,7 +113,7 @@ struct RestoreCommand: ParsableCommand {
         discussion: """
             Run it once for each member, with the same source and --initial-cluster, then start \
             kvd on each with that --data-dir and --name. The new cluster is a new history: members \
-            of the old one cannot join it by mistake. TTLs continue from the source's time. \
+            of the old one cannot join it by mistake. v2 keys keep their expiration times. \
             The source may also be a file of `etcdctl snapshot save`, or the database of an etcd 3.
             """)
     @OptionGroup var files: SourceArguments

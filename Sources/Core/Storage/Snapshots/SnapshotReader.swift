@@ -245,3 +245,10 @@ extension SnapshotReader {
         return bytes
     }
 }
+
+extension SnapshotReader {
+    /// Whether the file begins like one of kvd's snapshots.
+    package static func recognizes(_ path: String, storage: IO) -> Bool {
+        (try? storage.open(path, for: .reading).read(count: 8, at: 8)) == SnapshotFormat.headerMagic
+    }
+}
