@@ -93,7 +93,10 @@ package enum EtcdSnapshot {
             store = try reader.read(progress)
         } catch {
             guard case .store(let fault) = error.code, fault.code == .notSorted else { throw error }
-            var reader = EtcdStoreReader(json, within: memory, replaced: ReplacedNames(in: json))
+            guard let replaced = try? ReplacedNames(in: json, within: memory) else {
+                throw EtcdSnapshotError(.memoryShortage)
+            }
+            var reader = EtcdStoreReader(json, within: memory, replaced: replaced)
             store = try reader.read { _ in progress(0) }
         }
         return StateImage(

@@ -1,3 +1,4 @@
+import Platform
 import TextFormats
 
 /// The order of the children in directories whose names etcd has changed.
@@ -14,6 +15,8 @@ struct ReplacedNames {
     }
 
     private struct Object {
+        static let fieldBytes = 16
+
         let start: Int
         var fields: [(name: [UInt8], offset: Int)] = []
     }
@@ -24,7 +27,7 @@ struct ReplacedNames {
     init() {}
 
     /// Searches a store's JSON. Its reader reports any fault.
-    init(in bytes: UnsafeRawBufferPointer) {
+    init(in bytes: UnsafeRawBufferPointer, within memory: MemoryCeiling) throws(MemoryShortage) {
         var json = JSONPull(bytes)
         var name: [UInt8] = []
         json.expect("{", "an object")
@@ -32,16 +35,25 @@ struct ReplacedNames {
         while json.isFine, !open.isEmpty {
             let offset = json.offset
             guard json.nextField(&name) else {
-                record(open.removeLast(), end: offset)
+                try record(open.removeLast(), end: offset, within: memory)
                 continue
             }
+            let (count, capacity) = (
+                open[open.count - 1].fields.count, open[open.count - 1].fields.capacity
+            )
+            if count == capacity { try memory.requireStep(2 * count * Object.fieldBytes) }
+            try memory.advance(name.count + Object.fieldBytes)
             open[open.count - 1].fields.append((name, offset))
             if json.take("{") { open.append(Object(start: json.offset)) } else { json.skip() }
         }
     }
 
-    private mutating func record(_ object: Object, end: Int) {
+    private mutating func record(_ object: Object, end: Int, within memory: MemoryCeiling)
+        throws(MemoryShortage)
+    {
         guard object.fields.contains(where: { $0.name.contains("\u{FFFD}".utf8) }) else { return }
+        // The dictionary, the sorted copy and the sort's buffer take this much.
+        try memory.requireStep(8 * object.fields.count * Object.fieldBytes)
         let last = Dictionary(object.fields.map { ($0.name, $0.offset) }) { $1 }
         let sorted = last.sorted { $1.key.lexicographicallyPrecedes($0.key) }
         orders[object.start] = Order(offsets: sorted.map(\.value), end: end)

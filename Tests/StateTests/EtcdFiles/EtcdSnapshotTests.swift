@@ -1,6 +1,6 @@
 import Cluster
-import EtcdFiles
 import Foundation
+import Platform
 import RaftModel
 import StateMachine
 import Storage
@@ -8,6 +8,8 @@ import StorageIO
 import TestSupport
 import Testing
 import V2Store
+
+@testable import EtcdFiles
 
 @Suite struct EtcdSnapshotTests {
     /// Calls `body` with every `.snap` file in the fixtures of real etcd servers.
@@ -44,6 +46,13 @@ import V2Store
         let names = ["a", #"a\ufffd"#, #"a\ufffd"#, #"\ufffd"#, "\u{E9}", "\u{1F600}", #"\ufffdb"#]
         #expect(try decode(names) == ["0", "2", "4", "3", "6", "5"])
         #expect(throws: EtcdSnapshotError.self) { try decode(["b", "a"]) }
+    }
+
+    @Test func theSearchForSuchNamesStaysWithinTheMemoryLimit() {
+        let full = MemoryCeiling(bytesMax: 1) { 2 }
+        #expect(throws: MemoryShortage.self) {
+            try Array(#"{"a":1}"#.utf8).withUnsafeBytes { try ReplacedNames(in: $0, within: full) }
+        }
     }
 
     @Test func readsAndWritesRealSnapshots() throws {
