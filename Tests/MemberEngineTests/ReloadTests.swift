@@ -94,6 +94,14 @@ import V3Store
         try requireCatchingUp(follower, cluster)
     }
 
+    /// It would ignore candidates for that leader's sake.
+    @Test func aFollowerWithoutKeysForgetsADeadLeader() throws {
+        let (cluster, leader, follower) = try withDroppedKeys()
+        cluster.crash(leader)
+        cluster.cutOff = [follower]
+        #expect(cluster.tick(until: { cluster[follower].leader == .none }, limit: 25))
+    }
+
     /// The etcd gets no request for a snapshot. It may send one until the follower takes entries.
     @Test func aFollowerWithoutKeysEndsUnderAnEtcd() throws {
         let (cluster, leader) = try EngineCluster.started()

@@ -36,6 +36,24 @@ import Testing
         #expect(cluster[victim].counters.diskStalls == 1)
     }
 
+    @Test func aMemberWithAFullDiskDoesNotKeepALaterLeadership() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        let full = (leader + 1) % 3
+        cluster[full].diskBecame(full: true)
+        try cluster[leader].handOverLeadership(to: cluster.ids[full])
+        try #require(cluster.tick(until: { cluster.leader == full }))
+        cluster.stalledDisks = [full]
+        try #require(write("during", on: leader, cluster))
+        #expect(cluster.tick(until: { cluster.leader.map { $0 != full } ?? false }))
+    }
+
+    @Test func aLeaderStepsDownIfItsSuccessorDoesNotCampaign() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        (cluster.lostKinds, cluster.stalledDisks) = ([.timeoutNow], [leader])
+        try #require(write("during", on: (leader + 1) % 3, cluster))
+        #expect(cluster.tick(until: { cluster.leader.map { $0 != leader } ?? false }))
+    }
+
     /// - Parameter working: the number of followers whose disks work. They are no quorum.
     @Test(arguments: [(1, 0), (2, 1), (3, 0), (3, 1), (5, 2)])
     func noElectionWithoutAQuorumOfWorkingDisks(size: Int, working: Int) throws {

@@ -201,6 +201,8 @@ public struct Raft: Sendable {
         }
         guard members.isVoter(id), electionElapsedTicks >= ticksUntilCampaign else { return }
         campaign()
+        // A member that may not campaign restarts its timer, too. That must not renew the lease.
+        if role == .follower { leader = .none }
     }
 
     /// A sole voter cannot split votes, so it needs no random delay.

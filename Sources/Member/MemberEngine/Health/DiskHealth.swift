@@ -16,6 +16,10 @@ struct DiskHealth {
 
     private let log: Logger
     private var syncs: SyncWatch
+    /// The log waits for space on a full disk, which is no stall.
+    private var fullSyncs: SyncWatch
+    /// Its successor may be unable to campaign, so a leader tries one transfer.
+    private var hasTriedTransfer = false
     private(set) var isFull = false
 
     init(_ configuration: EngineConfiguration) {
@@ -23,6 +27,7 @@ struct DiskHealth {
         syncs = SyncWatch(
             electionTicks: configuration.electionTicks,
             tickNanoseconds: Timeouts(configuration).heartbeat)
+        fullSyncs = syncs
     }
 
     mutating func became(full isFull: Bool, _ raft: inout Raft) {
@@ -38,18 +43,23 @@ struct DiskHealth {
     }
 
     mutating func tick(_ raft: inout Raft) -> Change? {
-        // The log waits for space on a full disk, which is a state of its own.
         syncs.tick(isWaiting: raft.isWaitingForDisk && !isFull, isOutrun: raft.isOutrunByQuorum)
+        fullSyncs.tick(isWaiting: raft.isWaitingForDisk && isFull, isOutrun: raft.isOutrunByQuorum)
         let change = update(&raft)
-        if syncs.shouldHandOver, !raft.isTransferring {
-            log.warning("giving up leadership, because the other members' disks work")
-            if !raft.features.leaderTransfer || !raft.handOver(log: log) { raft.stepDown() }
-        }
+        if !raft.isLeader || !(syncs.isStalled || fullSyncs.isStalled) { hasTriedTransfer = false }
+        if syncs.shouldHandOver || fullSyncs.shouldHandOver, !raft.isTransferring { resign(&raft) }
         return change
+    }
+
+    private mutating func resign(_ raft: inout Raft) {
+        log.warning("giving up leadership, because the other members' disks work")
+        let mayTransfer = !exchange(&hasTriedTransfer, with: true) && raft.features.leaderTransfer
+        if !mayTransfer || !raft.handOver(log: log) { raft.stepDown() }
     }
 
     mutating func synced(_ raft: inout Raft) -> Change? {
         syncs.synced()
+        fullSyncs.synced()
         return update(&raft)
     }
 
