@@ -36,6 +36,14 @@ import Testing
         #expect(queue.isEmpty)
     }
 
+    @Test func aRefusedRepeatLeavesItsFirstCopyInTheLog() {
+        var queue = MemberChangeQueue()
+        queue.add(ConfChange(id: 1, kind: .remove, member: MemberID(7)), isGuarded: true)
+        for now in [0, Self.interval] { queue.proposed(now: now) }
+        queue.refused(1, until: 5)
+        #expect(queue.firstGuarded?.mayBeInLog == true)
+    }
+
     @Test func aRefusedChangeIsRepeatedAfterThePendingOne() {
         var queue = queue(.update)
         queue.proposed(now: 0)

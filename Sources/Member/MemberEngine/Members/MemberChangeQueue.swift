@@ -25,6 +25,10 @@ struct MemberChangeQueue {
         var proposedAt: Int64?
         /// Set if it was refused: it can be proposed again when this index is applied.
         var refusedUntil: UInt64?
+        /// Whether a copy before the last was not refused. It is why a leader refuses a repeat.
+        var hasEarlierCopy = false
+
+        var mayBeInLog: Bool { hasEarlierCopy || (proposedAt != nil && refusedUntil == nil) }
     }
 
     private var changes: [Change] = []
@@ -34,7 +38,7 @@ struct MemberChangeQueue {
     /// The next change if it is guarded, and whether a leader may have accepted it already.
     var firstGuarded: (change: ConfChange, mayBeInLog: Bool)? {
         guard let first = changes.first, let change = first.guarded else { return nil }
-        return (change, first.proposedAt != nil && first.refusedUntil == nil)
+        return (change, first.mayBeInLog)
     }
 
     mutating func add(_ change: ConfChange, isGuarded: Bool = false) {
@@ -63,6 +67,7 @@ struct MemberChangeQueue {
     /// The change that was due is proposed.
     mutating func proposed(now: Int64) {
         precondition(!changes.isEmpty, "only what is due is proposed")
+        changes[0].hasEarlierCopy = changes[0].mayBeInLog
         changes[0].proposedAt = now
         changes[0].refusedUntil = nil
     }
