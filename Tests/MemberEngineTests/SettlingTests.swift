@@ -3,6 +3,7 @@ import MemberDriver
 import MemberEngine
 import RaftModel
 import StateMachine
+import StateRecovery
 import Testing
 
 /// A member of an unnamed history meets a named one that has begun alike.
@@ -58,6 +59,23 @@ import Testing
         ])
         cluster.settle()
         return node.engine.leader == cluster.ids[leader]
+    }
+
+    private func forcedClaim(of peer: Int) -> HistoryClaim {
+        HistoryClaim(of: cluster.ids[peer], .settled, in: ClusterHistory(origin: .forced))
+    }
+
+    @Test mutating func anInheritedClusterSavesThatItOutlivedAForcedMember() throws {
+        history = .inherited
+        start(.settled)
+        var peer = claim(of: 1)
+        peer.outlived = [cluster.ids[4]]
+        #expect(try admits(peer))
+        cluster.tick()
+        #expect(try !#require(node.driver).acceptsRemoval(by: forcedClaim(of: 4)))
+        #expect(node.engine.historyRefusal == nil)
+        let file = HistoryFile(in: "/data/member", storage: node.storage)
+        #expect(try file.read()?.outlived == peer.outlived)
     }
 
     @Test(arguments: [1, 2]) func aFreshMemberTakesOnlyItsLeadersName(leader: Int) throws {

@@ -72,6 +72,7 @@ struct HistoryGate {
             return
         }
         for (member, tag) in other.tags { claim.record(member, tag: tag) }
+        claim.outlived.formUnion(other.outlived)
         let takesName = other.history.name != nil && (takesPeersName || claim.stage != .settled)
         if takesName || claim.stage == .joining || claim.yields(to: other) {
             claim.history.learn(other.history)

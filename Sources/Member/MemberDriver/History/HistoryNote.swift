@@ -24,7 +24,9 @@ struct HistoryNote {
 
     /// Returns whether the claim is to be written now.
     mutating func beginSaving(_ claim: HistoryClaim, now: Int64) -> Bool {
-        guard claim.isWorthSaving, claim != saved, let nextAttemptAt, nextAttemptAt <= now else {
+        // A restart would otherwise fence a member whose cluster has kept its quorum.
+        let isNeeded = claim.isWorthSaving || claim.outlived != saved.outlived
+        guard isNeeded, claim != saved, let nextAttemptAt, nextAttemptAt <= now else {
             return false
         }
         self.nextAttemptAt = nil
