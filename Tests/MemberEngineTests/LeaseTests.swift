@@ -106,6 +106,31 @@ import V3Store
         #expect(cluster.ticksUntilEnd(of: 7, on: leader) == 51)
     }
 
+    @Test func aGrantThatFailsDoesNotPostponeTheExpiry() throws {
+        let (cluster, leader) = try EngineCluster.withV3()
+        cluster.grant(7, ttl: 2, on: leader)
+        cluster.tick(times: 20)
+        cluster.isDelayed = { $0.kind == .append }
+        _ = cluster.submit(.leaseGrant(LeaseGrantRequest(ttl: 5, id: 7)), on: leader)
+        cluster.tick(times: 2)
+        cluster.releaseDelayed()
+        #expect(!cluster.hasLease(7, on: leader))
+    }
+
+    @Test func noRevocationIsRepeatedUnderACorruptionAlarm() throws {
+        let (cluster, leader) = try EngineCluster.withV3()
+        func alarm(_ action: AlarmRequest.Action) {
+            cluster.run(
+                .alarm(AlarmRequest(action: action, memberID: 5, alarm: .corrupt)), on: leader)
+        }
+        cluster.grant(7, ttl: 2, on: leader)
+        alarm(.activate)
+        cluster.tick(times: 100)
+        #expect(cluster[leader].v3.expiredCount == 0)
+        alarm(.deactivate)
+        #expect(cluster.tick(until: { !cluster.hasLease(7, on: leader) }))
+    }
+
     @Test func thePauseOfALeaderDoesNotCount() throws {
         let (cluster, leader) = try EngineCluster.withV3(size: 1)
         cluster.grant(7, ttl: 3, on: leader)

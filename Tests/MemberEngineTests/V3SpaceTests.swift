@@ -114,4 +114,18 @@ import V3Store
         cluster.tick(times: 2)
         #expect(cluster.keys(on: leader).compactRevision == 8)
     }
+
+    @Test func aCompactionThatWasDroppedIsRepeated() throws {
+        let (cluster, leader) = try EngineCluster.withV3(size: 1) {
+            $0.v3.retention = .revisions(3)
+        }
+        for _ in 0..<10 { cluster.run(Self.put, on: leader) }
+        cluster[leader].holdsProposals = true
+        cluster.monotonic += 300_000_000_000
+        cluster.tick(times: 2)
+        let put = cluster.submit(Self.put, on: leader)
+        try #require(cluster.tick(until: { cluster.answer(put, on: leader) != nil }))
+        cluster[leader].holdsProposals = false
+        #expect(cluster.tick(until: { cluster.keys(on: leader).compactRevision == 8 }, limit: 600))
+    }
 }

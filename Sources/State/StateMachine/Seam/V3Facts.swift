@@ -55,6 +55,9 @@ extension MemberState {
 
     package func tidyAll() { v3.tidyAll() }
 
+    /// Whether an alarm makes each revocation fail. Beside an etcd, that depends on its release.
+    package var refusesRevocations: Bool { logMode.isOwn && v3.store.hasAlarm(.corrupt) }
+
     package func lease(_ id: Int64) -> LeaseTerms? {
         v3.store.view.lease(id).map {
             LeaseTerms(id: $0.id, ttl: $0.ttl, remainingTTL: $0.remainingTTL)
@@ -89,19 +92,30 @@ extension MemberState {
 
 extension ClusterCommand {
     /// The field of a grant in a `V3Entry`. Other entries can be large, and are not decoded.
-    private static let leaseGrantField = 8
+    /// The numbers of a lease's grant and of its revocation in a request.
+    private static let leaseFields = 8...9
 
-    /// Returns the id in a grant of a lease, or nil for any other entry.
-    package static func grantedLease(in entry: Entry) -> Int64? {
+    /// Returns the leases that `entries` revoke and then grant again. Any other grant of a lease
+    /// that exists fails.
+    package static func leasesGrantedAgain(in entries: [Entry]) -> Set<Int64> {
+        var (revoked, granted) = (Set<Int64>(), Set<Int64>())
+        for entry in entries {
+            switch leaseCommand(in: entry) {
+            case .leaseRevoke(let request)?: revoked.insert(request.id)
+            case .leaseGrant(let request)? where revoked.contains(request.id):
+                granted.insert(request.id)
+            default: break
+            }
+        }
+        return granted
+    }
+
+    private static func leaseCommand(in entry: Entry) -> V3Command? {
         guard entry.kind == .normal, LogCommand(entry.data) == .v3 else { return nil }
         return entry.data.withUnsafeBytes { bytes in
             var reader = WireReader(bytes)
             while let field = try? reader.nextField(), (try? reader.skip(field)) != nil {
-                guard field.number == leaseGrantField else { continue }
-                guard case .leaseGrant(let grant)? = try? V3Entry.decode(bytes).command else {
-                    break
-                }
-                return grant.id
+                if leaseFields.contains(field.number) { return try? V3Entry.decode(bytes).command }
             }
             return nil
         }

@@ -50,10 +50,10 @@ struct LeaseLeader {
 
     mutating func tick(_ raft: inout Raft, _ state: MemberState) {
         keeper?.inherit(state)
-        if let time = keeper?.time { continueExpiry(by: time) }
+        if let time = keeper?.time, !state.refusesRevocations { continueExpiry(by: time) }
         // A new checkpoint must not undo the clearing that a keepalive waits for.
         guard !hasCleared, let due = keeper?.takeCheckpoints(state), !due.isEmpty else { return }
-        let granted = Self.unappliedGrants(raft)
+        let granted = ClusterCommand.leasesGrantedAgain(in: raft.unappliedEntries)
         _ = propose(checkpoints: due.filter { !granted.contains($0.id) }, to: &raft)
     }
 
@@ -115,16 +115,12 @@ struct LeaseLeader {
         expiredBy time: Int64, _ raft: inout Raft, _ state: MemberState
     ) -> Int {
         guard let expired = keeper?.takeExpired(by: time, state), !expired.isEmpty else { return 0 }
-        let granted = Self.unappliedGrants(raft)
+        let granted = ClusterCommand.leasesGrantedAgain(in: raft.unappliedEntries)
         let revocations = expired.filter { !granted.contains($0) }
             .map { V3Command.leaseRevoke(LeaseRevokeRequest(id: $0)) }
         guard propose(revocations, to: &raft) else { return 0 }
         continueExpiry(by: time)
         return revocations.count
-    }
-
-    private static func unappliedGrants(_ raft: Raft) -> Set<Int64> {
-        Set(raft.unappliedEntries.compactMap(ClusterCommand.grantedLease))
     }
 
     private mutating func propose(checkpoints: [LeaseCheckpoint], to raft: inout Raft) -> Bool {

@@ -7,12 +7,15 @@ import Platform
 struct AutoCompaction {
     private static let revisionsInterval: Int64 = 300_000_000_000
     private static let intervalMax: Int64 = 3_600_000_000_000
+    private static let retryDelay: Int64 = 30_000_000_000
 
     private let retention: V3DutySettings.Retention
     private let interval: Int64
     /// Ten for each interval, from the newest one that is older than the retention.
     private var samples = Deque<(at: Int64, revision: Int64)>()
     private var dueAt: Int64
+    /// The last target, and the time to repeat it. A proposal can be dropped, and has no result.
+    private var attempt = (revision: Int64.min, retryAt: Int64.max)
 
     init(_ retention: V3DutySettings.Retention, now: Int64) {
         self.retention = retention
@@ -25,9 +28,9 @@ struct AutoCompaction {
     /// Returns the revision to compact at now, or nil.
     mutating func tick(revision: Int64, compacted: Int64, isLeading: Bool, now: Int64) -> Int64? {
         guard let target = target(revision: revision, now: now), target > max(compacted, 1),
-            isLeading, now >= dueAt
+            isLeading, now >= dueAt || (compacted < attempt.revision && now >= attempt.retryAt)
         else { return nil }
-        dueAt = now + interval
+        (dueAt, attempt) = (now + interval, (target, now + Self.retryDelay))
         return target
     }
 
