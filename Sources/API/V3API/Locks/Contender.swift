@@ -164,7 +164,10 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
     /// Any version with the key will do: no older key can appear later.
     private func look(from revision: Int64) {
         guard let view = v3.keys(for: call) else { return }
-        guard let kv = view.find(key), kv.createRevision == revision else { return finishLost() }
+        guard let kv = view.find(key), kv.createRevision == revision else {
+            // The call that wrote the key has deleted it since.
+            return isInherited && !hasWaited && call.isOpen ? enqueue() : finishLost()
+        }
         seenAt = kv.modRevision
         queue.findLast(before: revision, in: view, for: call, on: v3) { [self] older in
             guard let older else {

@@ -110,7 +110,9 @@ async function changeUnlessOther(node, change) {
       if (error.code !== compareFailed) throw error;
     }
     const current = (await read(node.key)).node;
-    const isSame = current.value === node.value && current.createdIndex === node.createdIndex
+    // A renewal without prevExist creates the key again.
+    const isSame = current.value === node.value
+      && (Boolean(node.expiration) || current.createdIndex === node.createdIndex)
       && Boolean(current.expiration) === Boolean(node.expiration);
     if (!isSame) return current;
     // Perhaps only the TTL was renewed.
