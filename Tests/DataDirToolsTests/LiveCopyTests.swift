@@ -167,6 +167,21 @@ import Testing
         #expect(try copy.restore().notes.first?.hasPrefix("the data ends at index 13;") == true)
     }
 
+    /// The note stays until the member's next start.
+    @Test func aCopyOfAMemberThatHasJoinedIsForced() throws {
+        let (member, middle) = try memberWithBatches()
+        var copy = try Copy(member)
+        let gap = middle..<(middle / 512 + 2) * 512
+        copy.files[member.end.path]?.replaceSubrange(gap, with: gap.map { _ in 0 })
+        let storage = try copy.disk()
+        let directory = DataDirectory.unlocked(
+            "/data", storage: storage, walPath: "/data/member/wal")
+        try directory.leave(.joining)
+        try AppliedIndexFile(directory, of: Self.start(Copy(member).disk()).log.metadata.memberID)
+            .write(5)
+        #expect(try Self.start(storage, forced: true).log.lastIndex == 14)
+    }
+
     /// The reader has passed the writer inside one write.
     @Test func aHalfReadBatchEndsTheCopy() throws {
         let (member, middle) = try memberWithBatches()

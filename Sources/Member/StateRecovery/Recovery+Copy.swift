@@ -15,6 +15,11 @@ extension Recovery {
         let mark = try RecoveryError.disk { () throws(StorageError) in
             try CommitMark.look(at: directory.markPath, storage: directory.storage)
         }
+        let isJoining = try RecoveryError.disk { () throws(StorageError) in
+            try directory.has(.joining)
+        }
+        // A member that has applied nothing can have its leader's snapshot before its log names it.
+        if isJoining, mark?.values.commit ?? 0 == 0 { return false }
         let (snapshot, cluster) = try newestSnapshotAndCluster(directory, options)
         let copy = try CopiedLog.read(
             directory, after: snapshot, of: cluster, mark: mark, within: options.memory)

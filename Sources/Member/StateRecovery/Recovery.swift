@@ -113,12 +113,7 @@ package struct Recovery<IO: FileStorage> {
             try Salvage.run(directory, options)
             return try load(directory, options)
         }
-        // A joining member can have its leader's snapshot before its log names it.
-        let isJoining = try RecoveryError.disk { () throws(StorageError) in
-            try directory.has(.joining)
-        }
-        let isCopy =
-            options.forcesNewCluster && !isJoining ? try adoptCopy(directory, options) : false
+        let isCopy = options.forcesNewCluster ? try adoptCopy(directory, options) : false
         let problem: RecoveryError
         // Holds the lock of a log that is then salvaged.
         var refused: WAL<IO>?

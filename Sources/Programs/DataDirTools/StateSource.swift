@@ -233,7 +233,7 @@ struct StateSource {
     /// The log may record a forced start only with the next SYNC. Without this, the entries until
     /// then would count as the parent's.
     private static func learnForcedStart(of noted: ClusterHistory, in state: MemberState) {
-        guard noted.origin == .forced, noted.generation > state.history.generation,
+        guard noted.origin == .forced, noted.generation >= state.history.generation,
             state.appliedIndex > noted.fork.index
         else { return }
         state.history.learn(noted)
