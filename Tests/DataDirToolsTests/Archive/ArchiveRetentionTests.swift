@@ -40,6 +40,29 @@ import V3Store
         #expect(site.refusal(.index(5)).contains("does not have that point"))
     }
 
+    @Test func aLeadCountsWithoutALeaderAndAJumpForADay() {
+        let hour: Int64 = 3_600_000_000_000
+        var doubt = ClockDoubt()
+        func lead(at hours: Int64, ahead: Int64 = 0, _ overCluster: Int64?) -> Int64 {
+            doubt.lead(
+                wall: (hours + ahead) * hour, monotonic: hours * hour, overCluster: overCluster)
+        }
+        #expect([lead(at: 0, nil), lead(at: 1, 7), lead(at: 2, nil)] == [.max, 7, 7])
+        #expect(lead(at: 3, ahead: 100, 0) == 100 * hour)
+        #expect(lead(at: 4, ahead: 101, 0) == 101 * hour)
+        #expect(lead(at: 26, ahead: 101, 0) == 0)
+    }
+
+    @Test func aClockThatIsBehindMakesNoSnapshotDue() throws {
+        let member = try pruning(ArchivingMember(site, name: 1)).run(1...30)
+        let before = try member.folder.files().filter { $0.kind == .snapshot }
+        for _ in 0..<5 {
+            try member.put()
+            try member.round(at: 1)
+        }
+        #expect(try member.folder.files().filter { $0.kind == .snapshot } == before)
+    }
+
     /// A long pass would let each state stall before its job begins.
     @Test func noSnapshotWaitsForAPass() throws {
         let member = pruning(try ArchivingMember(site, name: 1))

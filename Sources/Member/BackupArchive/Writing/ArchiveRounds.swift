@@ -77,7 +77,8 @@ package final class ArchiveRounds<IO: FileStorage> {
         guard isArchived else { return nil }
         archived = mark
         let ageMax = max(1, min(Self.day, (retention?.age ?? .max) / 2))
-        let isDue = owesSnapshot || writer.wantsSnapshot(now: mark.header.createdAt, ageMax: ageMax)
+        let isDue =
+            owesSnapshot || writer.wantsSnapshot(now: mark.snapshotFile.end.time, ageMax: ageMax)
         wantsSnapshot = isDue && !isWritingSnapshot
         guard wantsSnapshot, let state, let folder = writer.folder else {
             return nil

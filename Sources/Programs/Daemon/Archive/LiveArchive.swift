@@ -28,6 +28,7 @@ final class LiveArchive {
     /// See `ArchiveRounds.vanishedIndex`.
     private var vanished: (index: UInt64, segmentCount: UInt64)?
     private var times = ObservedTimes()
+    private var clock = ClockDoubt()
     /// The last SYNC of a round with changes. Their time is known once the next one is archived.
     private var syncBeforeChanges: Int64?
     /// The member and the archive may each need the log after an index.
@@ -111,7 +112,9 @@ final class LiveArchive {
             state.appliedIndex > 0, engine.isCurrent || progress.index > 0
         else { return nil }
         var mark = ArchiveMark(state, of: identity, now: WallClock.unixNanoseconds, times: times)
-        mark.clockLead = clockLead
+        mark.clockLead = clock.lead(
+            wall: mark.header.createdAt, monotonic: MachineClock.monotonicNanoseconds,
+            overCluster: engine.wallClockLead)
         // A restore follows the rules of its snapshot, so it cannot pass a change of them.
         let shared = state.v3.sharedLog
         if shared.release != nil,
@@ -123,12 +126,6 @@ final class LiveArchive {
         let hasSnapshot = progress.wantsSnapshot && engine.isCurrent
         return Archiver.Round(
             mark: mark, snapshot: hasSnapshot ? ArchivedState(state.image(), mark.header) : nil)
-    }
-
-    /// A member that is alone has no other clock to compare with, so it doubts a jump for a day.
-    private var clockLead: Int64 {
-        let jump = engine.wallClockJump.map { $0.age < 86_400_000_000_000 ? $0.size : 0 }
-        return max(0, engine.wallClockLead ?? 0, jump ?? 0)
     }
 
     /// Releases the log that the archive has, too. A full disk goes before a gap in the archive.
