@@ -29,11 +29,7 @@ extension FrontHandler {
             server.failed(Refusal.Try(url: backend.url, problem: problem))
         }
         guard var current, let context else { return }
-        if let backend = current.backend, current.isPrompt,
-            [.internalServerError, .serviceUnavailable].contains(head.status)
-        {
-            server.leftUnserved(by: backend.url)
-        }
+        if head.status.code >= 500 { noteUnserved() }
         self.current = nil
         current.exchange.answered()
         current.status = head.status.code

@@ -27,12 +27,11 @@ final class FrontHandler: ChannelDuplexHandler {
         var status: UInt = 0
         /// Whether the end of the connection marks the end of the body.
         var endsWithConnection = false
-
-        /// Whether a member in good order responds soon, and not with a server error.
-        var isPrompt: Bool { !isWatch && head.uri.hasPrefix("/v2/keys") }
+        /// When the member had the whole request.
+        var sentAt: Int64?
     }
 
-    /// In nanoseconds. A client that leaves sooner says nothing about the member.
+    /// In nanoseconds. A client that leaves sooner, or a sooner error, says nothing about a member.
     private static let patienceMin: Int64 = 900_000_000
 
     let server: ProxyServer
@@ -75,19 +74,26 @@ final class FrontHandler: ChannelDuplexHandler {
     private func leave() {
         guard context != nil else { return }
         context = nil
-        noteGivingUp()
+        noteUnserved()
         current?.backend?.abandon()
         current = nil
         queue.removeAll()
         server.remove(self)
     }
 
-    /// Most clients give up before a member without a quorum reports its timeout.
-    private func noteGivingUp() {
-        guard let current, let backend = current.backend, current.isPrompt, current.status == 0,
-            current.exchange.hasEnded, server.now - current.startedAt >= Self.patienceMin
+    /// The client has given up, or the member reports an error.
+    func noteUnserved() {
+        guard let current, let backend = current.backend, let sentAt = current.sentAt,
+            current.status == 0, server.now - sentAt >= Self.patienceMin, !current.isWatch,
+            Self.isPrompt(current.head.uri)
         else { return }
         server.leftUnserved(by: backend.url)
+    }
+
+    /// Whether a member in good order responds without a wait.
+    private static func isPrompt(_ target: String) -> Bool {
+        target.hasPrefix("/v2/") || target.hasPrefix("/version")
+            || (target.hasPrefix("/v3") && (target.contains("/kv/") || target.contains("/lease/")))
     }
 
     // MARK: - From the client
@@ -145,12 +151,17 @@ final class FrontHandler: ChannelDuplexHandler {
         case .end:
             if queue.isEmpty { timeouts.ended() }
             if current?.exchange.ended() == true {
-                current?.backend?.endRequest()
+                endForwarding()
                 current?.backend?.flush()
                 passOnEndOfInput()
             }
             if let local = current?.local { answer(local) }
         }
+    }
+
+    private func endForwarding() {
+        current?.backend?.endRequest()
+        current?.sentAt = server.now
     }
 
     /// The client may have given up. The member has to know, so that it drops a write that waits
@@ -163,7 +174,7 @@ final class FrontHandler: ChannelDuplexHandler {
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if case .inputClosed? = event as? ChannelEvent {
             hasInputEnded = true
-            noteGivingUp()
+            noteUnserved()
             // Without a pending answer, or on a watch, a half-closed connection counts as closed.
             if current?.isWatch ?? !awaitsReader { stop() } else { passOnEndOfInput() }
         }
@@ -318,7 +329,7 @@ final class FrontHandler: ChannelDuplexHandler {
         let body = current?.exchange.connected(isReused: connection.isReused) ?? []
         connection.begin(forwarded, for: self)
         for bytes in body { connection.send(bytes) }
-        if current?.exchange.hasEnded == true { connection.endRequest() }
+        if current?.exchange.hasEnded == true { endForwarding() }
         connection.flush()
         passOnEndOfInput()
         resumeReading()

@@ -31,25 +31,27 @@ import Testing
         try await proxy.stop()
     }
 
-    @Test func leavesAMemberThatCannotServe() async throws {
-        let alone = try await FakeMember.start { _ in
-            .text("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n")
-        }
+    @Test func leavesAMemberThatTimesOut() async throws {
+        let alone = try await FakeMember.start { _ in .nothing }
         let proxy = try await TestProxy.start([alone.url, FakeMember.answering("here").url])
-        for path in ["/v3/kv/range", "/v2/keys/a"] {
-            #expect(try await proxy.get(path).hasPrefix("HTTP/1.1 500"))
-        }
+        let client = try await proxy.client()
+        try await client.get("/v2/keys/a")
+        try await Poll.until("the request") { !alone.requests.isEmpty }
+        try await Task.sleep(for: .seconds(1))
+        alone.push("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n")
+        try await client.waitFor("HTTP/1.1 500")
         #expect(try await proxy.get("/v2/keys/a").hasSuffix("here"))
         try await proxy.stop()
     }
 
-    @Test func leavesAMemberWhoseClientsGiveUp() async throws {
+    @Test(arguments: ["/v2/keys/a", "/v3/kv/range"])
+    func leavesAMemberWhoseClientsGiveUp(path: String) async throws {
         let frozen = try await FakeMember.start { _ in .nothing }
         let member = try await FakeMember.answering("here")
         let proxy = try await TestProxy.start([frozen.url, member.url])
         try await Poll.until("the next member") {
             let client = try await proxy.client()
-            try await client.get("/v2/keys/a")
+            try await client.get(path)
             try await Task.sleep(for: .seconds(1))
             await client.close()
             return !member.requests.isEmpty
