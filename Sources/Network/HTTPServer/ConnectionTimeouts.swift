@@ -40,6 +40,13 @@ package struct ConnectionTimeouts {
     /// Records the start of a request.
     package mutating func began(at now: Int64) { lastUsedAt = now }
 
+    /// Restarts the limits of an incomplete request.
+    package mutating func postpone(to now: Int64) {
+        (headSince, bodySince, bodyBytesAt) = (
+            headSince.map { _ in now }, bodySince.map { _ in now }, now
+        )
+    }
+
     package mutating func ended() { (headSince, bodySince) = (nil, nil) }
 
     package func isRequestTooSlow(_ limits: ConnectionLimits, now: Int64) -> Bool {

@@ -85,7 +85,8 @@ import Testing
             let client = try HTTPConnection(port: port)
             let end = start.isEmpty ? "GET / HTTP/1.1\r\nHost:" : ""
             try? client.send(start + String(repeating: filler, count: 2 << 20) + end + "h\r\n\r\n")
-            #expect([nil, 431].contains(try? client.response().status), "port \(port)")
+            let status = try? client.response().status
+            #expect(status == 431 || client.hasEnded || client.wasReset, "port \(port)")
         }
     }
 

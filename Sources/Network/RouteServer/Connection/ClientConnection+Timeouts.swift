@@ -18,6 +18,8 @@ extension ClientConnection {
         if hasShortQueue, outgoing.readableBytes == 0 { fitQueue() }
         // A channel that closes has a limit of its own.
         guard stream != nil || (context != nil && !isClosing) else { return }
+        // The client is not to blame while its earlier requests keep this one unread.
+        if !order.wantsInput, order.hasWaiting { timeouts.postpone(to: now) }
         if !isClosing, timeouts.isRequestTooSlow(service.limits, now: now) {
             timeouts.ended()
             run(intake.failed(.tooSlow))

@@ -91,8 +91,8 @@ extension MemberState {
 }
 
 extension ClusterCommand {
-    /// The field of a grant in a `V3Entry`. Other entries can be large, and are not decoded.
-    /// The numbers of a lease's grant and of its revocation in a request.
+    /// The fields of a grant and a revocation in a `V3Entry`. Other entries can be large, and are
+    /// not decoded.
     private static let leaseFields = 8...9
 
     /// Returns the leases that `entries` revoke and then grant again. Any other grant of a lease
