@@ -52,6 +52,17 @@ struct ReadErrorTests {
             """)
     }
 
+    /// The guess would be saved, and change who may connect.
+    @Test(arguments: ["mode", "snap/db"]) func aReadErrorChangesNoMode(file: String) throws {
+        try ScriptedHost.expect(
+            """
+            up; down; cp default.etcd/member/mode before
+            \(failing("*/member/\(file)", with: EIO, period: 1000))
+            refused '\(file).*EIO' $wrapper kvd
+            cmp before default.etcd/member/mode
+            """)
+    }
+
     /// The database shows whether etcd had auth.
     @Test func damageToEtcdsDatabaseDoesNotOpenV2() throws {
         try ScriptedHost.expect(

@@ -73,7 +73,7 @@ package struct EtcdImport {
             }
             return
         }
-        if case .failure(let error) = found { throw Self.refusal("\(error)", path) }
+        if case .failure(let error) = found { throw Self.refusal(error, path) }
         guard log.reachesBase || database?.hasV3Data == false else {
             throw Self.refusal(
                 "\(path) ends at index \(index), but the log starts only at index \(base.index)",
@@ -94,8 +94,7 @@ package struct EtcdImport {
             contents = try DatabaseContents(
                 databasePath, storage: storage, within: memory, progress: progress)
         } catch {
-            if case .memoryShortage = error { throw .memoryShortage }
-            throw Self.refusal("\(error)", databasePath)
+            throw Self.refusal(error, databasePath)
         }
         // A running etcd may have advanced the database since the first look.
         let index = contents.consistentIndex
@@ -156,7 +155,17 @@ package struct EtcdImport {
         return received.map(read) ?? own
     }
 
-    private static func refusal(_ problem: String, _ path: String) -> RecoveryError {
+    private static func refusal(_ error: EtcdDatabaseError, _ path: String) -> RecoveryError {
+        switch error {
+        case .memoryShortage: .memoryShortage
+        case .storage(let cause): refusal("\(error)", path, cause: cause)
+        case .damaged, .changing: refusal("\(error)", path)
+        }
+    }
+
+    private static func refusal(_ problem: String, _ path: String, cause: StorageError? = nil)
+        -> RecoveryError
+    {
         RecoveryError(
             "etcdserver",
             """
@@ -164,7 +173,7 @@ package struct EtcdImport {
             snapshot with `kvd-dump restore`, or remove this member from its cluster and add it \
             again with an empty data dir. If only the v2 API was in use, move \(path) out of the \
             data dir
-            """)
+            """, storage: cause)
     }
 }
 

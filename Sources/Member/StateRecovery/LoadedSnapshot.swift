@@ -74,7 +74,7 @@ package struct LoadedSnapshot: Sendable {
         } catch is MemoryShortage {
             throw .memoryShortage
         } catch {
-            throw .unreadable("\(error)")
+            throw .unreadable("\(error)", error as? StorageError)
         }
         do throws(EtcdSnapshotError) {
             return LoadedSnapshot(
@@ -103,20 +103,21 @@ package enum SnapshotLoadError: Error, CustomStringConvertible {
     /// Another snapshot may do.
     case damaged(String)
     /// The disk failed, or a later kvd wrote the file.
-    case unreadable(String)
+    case unreadable(String, StorageError? = nil)
     /// A running etcd writes the file.
     case changing(String)
     case memoryShortage
 
     init(_ error: SnapshotError) {
-        self = error.isDamage ? .damaged("\(error)") : .unreadable("\(error)")
+        let cause: StorageError? = if case .storage(let cause) = error.code { cause } else { nil }
+        self = error.isDamage ? .damaged("\(error)") : .unreadable("\(error)", cause)
     }
 
     init(_ error: StateError, in path: String) { self = .damaged("\(path): \(error).") }
 
     package var description: String {
         switch self {
-        case .damaged(let text), .unreadable(let text), .changing(let text): text
+        case .damaged(let text), .unreadable(let text, _), .changing(let text): text
         case .memoryShortage: "\(MemoryShortage())"
         }
     }
@@ -135,13 +136,13 @@ extension SnapshotDirectory {
         }
     }
 
-    /// Returns nil if the snapshot is damaged or unreadable. Throws if it is too large, because an
+    /// Returns nil if the snapshot is damaged. Throws if it is unreadable or too large, because an
     /// older one must not take its place then.
     func loadIfIntact(
         _ name: SnapshotName, within memory: MemoryCeiling
     ) throws(RecoveryError) -> LoadedSnapshot? {
         do throws(SnapshotLoadError) { return try load(name, within: memory) } catch {
-            if case .memoryShortage = error { throw .memoryShortage }
+            guard case .damaged = error else { throw RecoveryError(error) }
             return nil
         }
     }

@@ -3,8 +3,9 @@ import Storage
 import StorageIO
 
 extension LogScan {
-    /// Scans the log before a start loads it. Returns nil if it cannot be read, which the load
-    /// reports. Throws at the memory limit, because a decision on part of the log could be wrong.
+    /// Scans the log before a start loads it. Returns nil if it is missing or damaged, which
+    /// the load reports. Throws at a read error or the memory limit, because a decision on part of
+    /// the log could be wrong.
     ///
     /// - Parameter decodes: whether `visit` decodes entries, which copies them twice.
     @discardableResult
@@ -21,7 +22,8 @@ extension LogScan {
                 return fits && visit(record)
             }
         } catch {
-            if error.isShortage(of: memory) { fits = false }
+            if error.isShortage(of: memory) { throw .memoryShortage }
+            if error.storage?.isMissing == false { throw RecoveryError(error) }
         }
         guard fits else { throw .memoryShortage }
         return summary

@@ -13,22 +13,26 @@ package struct ModeFile<IO: FileStorage>: Sendable {
         (path, self.storage) = ("\(folder)/mode", storage)
     }
 
+    private static var strict: EtcdMode.Record { EtcdMode.Record(rules: .etcd3) }
+
     /// A file that cannot be read counts as etcd 3's rules, because damage must let no caller in.
     package var record: EtcdMode.Record {
-        let strict = EtcdMode.Record(rules: .etcd3)
-        do throws(StorageError) {
-            guard try storage.kind(of: path) != nil else {
-                // This empty file is the record's earlier form.
-                let isFormer = try storage.kind(of: "\(parentPath(of: path))/ETCD3") != nil
-                return EtcdMode.Record(rules: isFormer ? .formerEtcd3 : .undecided)
-            }
-            let file = try storage.open(path, for: .reading)
-            guard try file.sizeBytes() <= Self.bytesMax else { return strict }
-            return EtcdMode.Record(String(decoding: try file.readAll(), as: UTF8.self)) ?? strict
-        } catch {
+        do { return try read() } catch {
             // The start reports a data dir that it cannot enter.
-            return error.operation == .inspect && error.isDenied ? EtcdMode.Record() : strict
+            return error.operation == .inspect && error.isDenied ? EtcdMode.Record() : Self.strict
         }
+    }
+
+    /// As `record`, but throws if a system call fails.
+    package func read() throws(StorageError) -> EtcdMode.Record {
+        guard try storage.kind(of: path) != nil else {
+            // This empty file is the record's earlier form.
+            let isFormer = try storage.kind(of: "\(parentPath(of: path))/ETCD3") != nil
+            return EtcdMode.Record(rules: isFormer ? .formerEtcd3 : .undecided)
+        }
+        let file = try storage.open(path, for: .reading)
+        guard try file.sizeBytes() <= Self.bytesMax else { return Self.strict }
+        return EtcdMode.Record(String(decoding: try file.readAll(), as: UTF8.self)) ?? Self.strict
     }
 
     /// Replaces the file, durably. A crash leaves either the old or the new one.

@@ -50,6 +50,14 @@ package struct RecoveryError: Error, CustomStringConvertible {
         }
     }
 
+    init(_ error: SnapshotLoadError) {
+        switch error {
+        case .memoryShortage: self = .memoryShortage
+        case .unreadable(let text, let cause): self.init("etcdserver", text, storage: cause)
+        case .damaged(let text), .changing(let text): self.init("etcdserver", text)
+        }
+    }
+
     init(restored path: String, besideOldLogOf directory: DataDirectory<some FileStorage>) {
         self.init(
             "etcdserver",

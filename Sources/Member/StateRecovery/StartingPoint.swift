@@ -52,7 +52,7 @@ struct StartingPoint<IO: FileStorage> {
                     throw .memoryShortage
                 }
                 guard case .damaged(let problem) = error else {
-                    throw RecoveryError("etcdserver", "\(error)")
+                    throw RecoveryError(error)
                 }
                 try onDamage(name, problem)
                 continue

@@ -53,7 +53,10 @@ struct Etcd3DataDirectory {
     }
 
     private static func isDatabase(_ path: String) -> Bool {
-        isFile(path) && !DatabasePlaceholder.exists(at: path, PosixStorage())
+        isFile(path)
+            && !StartProbe.finds { () throws(StorageError) in
+                try DatabasePlaceholder.check(path, PosixStorage())
+            }
     }
 
     /// A damaged placeholder is renamed like a database, but is smaller than one of its pages.

@@ -28,7 +28,7 @@ enum ModeKeeper {
         var mode = configuration.mode
         mode.start.database = Etcd3DataDirectory.sign(in: configuration.dataDirectory)
         if machine.holdsMember(configuration.dataDirectory, configuration.walDirectory) {
-            mode.record = file(configuration).record
+            mode.record = StartProbe.record(in: file(configuration))
             if Etcd3DataDirectory(configuration)?.isUntouched == true { mode.record.hasV3 = true }
         } else {
             mode.record = EtcdMode.Record(hasV3: true)

@@ -28,7 +28,7 @@ struct ProxyMode: Sendable {
 
     /// Changes no file.
     static func recall(_ configuration: inout ServerConfiguration) {
-        configuration.mode.record = file(configuration).record
+        configuration.mode.record = StartProbe.record(in: file(configuration))
         configuration.mode.record.hasV3 = true
     }
 

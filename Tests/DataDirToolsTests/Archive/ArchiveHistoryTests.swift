@@ -112,6 +112,8 @@ import V3Store
         let idle = try ArchivingMember(site, name: 1).run(1...3)
         try ArchivingMember(site, name: 2, from: site.restore { $0.token = "drill" }).run(11...12)
         #expect(site.refusal(.end).contains(several))
+        site.storage.inject(StorageFault(.open, on: "\(try idle.folder.name)/LOCK", .fail(30)))
+        #expect(site.refusal(.end).contains(several), "on a read-only mount")
         idle.stop()
         #expect(try site.state(.end).history.name == .init(2))
     }

@@ -191,6 +191,16 @@ import V3Store
         #expect(lastRevision(try start()) == 9)
     }
 
+    @Test(arguments: 2...8) func aReadErrorOfTheLogLosesNoData(nth: Int) throws {
+        try makeLog(commit: 7)
+        try writeDatabase(at: 3)
+        try writeSnapshot(at: 7, .kvd)
+        storage.inject(StorageFault(.open, on: ".wal", nth: nth, .fail(5)))
+        do { #expect(lastRevision(try start()) == 9) } catch let error as RecoveryError {
+            #expect(error.mayPass)
+        }
+    }
+
     @Test(arguments: [9, 10] as [UInt64])
     func dataThatAnOlderKvdWentOnWithoutAreNotImported(commit: UInt64) throws {
         try makeLog(commit: commit, adding: [Self.version(2, at: 10)])

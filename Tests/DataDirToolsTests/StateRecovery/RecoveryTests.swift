@@ -128,6 +128,21 @@ import Testing
         #expect((claim.stage, claim.tag) == (isRestoredAgain ? (.fresh, 3) : (.settled, 1)))
     }
 
+    @Test(arguments: 1...6) func aSalvageDoesNotGoOnWithoutAnUnreadableSnapshot(nth: Int) throws {
+        let directory = try makeMember()
+        try writeSnapshot(4, term: 1, in: directory)
+        let segment = try #require(
+            try storage.list(directory.walPath).first { $0.hasSuffix(".wal") })
+        try AppliedIndexFile(directory, of: Self.ids.memberID).write(20)
+        storage.flipBit(1, ofByte: 200, in: "\(directory.walPath)/\(segment)")
+        storage.inject(StorageFault(.open, on: "ksnap", nth: nth, .fail(5)))
+        var options = options
+        (options.rejoins, options.forcesNewCluster) = (true, true)
+        do { #expect(try Recovery.start(directory, options).snapshot.index == 4) } catch {
+            #expect(error.mayPass)
+        }
+    }
+
     /// It may be too large for the member, which would then be killed at each start.
     @Test func doesNotReadASnapshotThatIsNotInTheLog() throws {
         let directory = try makeMember()

@@ -16,9 +16,15 @@ package enum DatabasePlaceholder {
 
     /// Whether the file is a placeholder. Damage to less than half of it changes nothing.
     package static func exists(at path: String, _ storage: some FileStorage) -> Bool {
-        guard (try? storage.kind(of: path)) == .file,
-            let found = try? storage.open(path, for: .reading).read(count: bytes.count, at: 0)
-        else { return false }
+        (try? check(path, storage)) ?? false
+    }
+
+    /// As `exists`, but throws if the file cannot be read.
+    package static func check(_ path: String, _ storage: some FileStorage) throws(StorageError)
+        -> Bool
+    {
+        guard try storage.kind(of: path) == .file else { return false }
+        let found = try storage.open(path, for: .reading).read(count: bytes.count, at: 0)
         return 2 * zip(found, bytes).count { $0 == $1 } > found.count
     }
 

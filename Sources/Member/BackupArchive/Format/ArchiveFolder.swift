@@ -55,7 +55,11 @@ package struct ArchiveFolder<IO: FileStorage>: Sendable {
     /// Whether a running member has the folder.
     var isLocked: Bool {
         do throws(StorageError) {
-            try storage.open(lockPath, for: .updating).lockExclusively()
+            // A read-only mount still shows a lock.
+            let writable = try? storage.open(lockPath, for: .updating)
+            let file =
+                if let writable { writable } else { try storage.open(lockPath, for: .reading) }
+            try file.lockExclusively()
             return false
         } catch {
             return error.isLocked
