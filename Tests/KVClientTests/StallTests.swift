@@ -7,16 +7,14 @@ import Testing
 
 /// The client leaves a member that stands still.
 @Suite(.serialized, .ownThreads) struct StallTests {
-    @Test func anAnswerThatStallsEnds() async throws {
-        let listener = try Socket.listen()
-        defer { close(listener) }
+    /// Gives two requests this response, and keeps their connections open.
+    private func client(getting response: String, from listener: Int32) throws -> KVClient {
         Thread.detachNewThread {
             for _ in 0..<2 {
                 let socket = accept(listener, nil, nil)
                 var buffer = [UInt8](repeating: 0, count: 4096)
                 _ = Foundation.read(socket, &buffer, buffer.count)
-                _ = Socket.send(
-                    Array("HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{".utf8), to: socket)
+                _ = Socket.send(Array(response.utf8), to: socket)
                 while Foundation.read(socket, &buffer, buffer.count) > 0 {}
                 close(socket)
             }
@@ -25,7 +23,29 @@ import Testing
             "http://127.0.0.1:\(Socket.port(of: listener))"
         ])
         (configuration.answerTimeout, configuration.learnsMembers) = (.milliseconds(500), false)
-        let client = try KVClient.patient(configuration)
+        return try KVClient.patient(configuration)
+    }
+
+    @Test func aWriteThatMayBeAppliedIsNotRefused() async throws {
+        let listener = try Socket.listen()
+        defer { close(listener) }
+        let body = #"{"code":8,"message":"etcdserver: the write was applied, and so on"}"#
+        let head = "HTTP/1.1 500 Error\r\nConnection: close\r\nContent-Length: \(body.utf8.count)"
+        let client = try client(getting: "\(head)\r\n\r\n\(body)", from: listener)
+        let v2 = await #expect(throws: KVClientError.self) {
+            try await client.removeMember(id: "1")
+        }
+        let v3 = await #expect(throws: V3ClientError.self) { try await client.v3.put("a", "1") }
+        for text in [v2?.description, v3?.description] {
+            #expect(text?.contains("may or may not") == true, "\(text ?? "")")
+        }
+    }
+
+    @Test func anAnswerThatStallsEnds() async throws {
+        let listener = try Socket.listen()
+        defer { close(listener) }
+        let client = try client(
+            getting: "HTTP/1.1 200 OK\r\nContent-Length: 99\r\n\r\n{", from: listener)
         let read = await #expect(throws: KVClientError.self) { try await client.get("/a") }
         #expect(read?.description.hasSuffix("the answer has stalled") == true)
         let write = await #expect(throws: KVClientError.self) { try await client.set("/a", to: "") }

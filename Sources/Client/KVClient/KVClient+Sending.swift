@@ -61,8 +61,16 @@ extension KVClient {
             }
             // This member has no leader. Another one may be in the majority partition.
             members.avoid(endpoint)
-            guard !request.isWrite else { return outcome }
-            failures.append(EndpointFailure(endpoint, Self.problem(outcome)))
+            let failure = EndpointFailure(endpoint, Self.problem(outcome))
+            guard !request.isWrite else {
+                // A change of members or users times out with a bare 500, and a proxy with these.
+                let isOpen = [500, 502, 504].contains(outcome.status)
+                guard isOpen, JSON.decode(EtcdError.self, outcome.body) == nil else {
+                    return outcome
+                }
+                throw .outcomeUnknown(failure)
+            }
+            failures.append(failure)
         }
         throw .unreachable(failures)
     }

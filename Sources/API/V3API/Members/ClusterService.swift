@@ -132,17 +132,18 @@ final class ClusterService: V3Service {
 
     /// Ends the sharing of the log with etcd 3: see `EtcdAdoption`.
     private func adopt(_ call: any Call, _ request: EmptyMessage, _ caller: Caller) {
-        asRoot(call, caller) { [self] in adopt(for: call, attemptsLeft: 20) }
+        asRoot(call, caller) { [self] in adopt(for: call, attemptsLeft: 20, isProposed: false) }
     }
 
-    private func adopt(for call: any Call, attemptsLeft: Int) {
+    private func adopt(for call: any Call, attemptsLeft: Int, isProposed: Bool = true) {
         guard v3.outline.logMode.admitsEtcds else {
             return call.reply(HeaderResponse(header: v3.header(revision: v3.outline.revision)))
         }
         guard attemptsLeft > 0, call.isOpen else { return call.finish(V3Error.timedOut) }
         call.mayCommit = true
         v3.inspect(for: call, { $0.adoptLog() }) { [self] refusal throws(V3Error) in
-            if let refusal { throw V3Error(refusal) }
+            // The entry of an earlier attempt can still be committed.
+            if let refusal, !isProposed { throw V3Error(refusal) }
             v3.engine.requestTurn()
             v3.schedule(in: .milliseconds(250)) { [self] in
                 adopt(for: call, attemptsLeft: attemptsLeft - 1)

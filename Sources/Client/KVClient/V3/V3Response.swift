@@ -18,7 +18,9 @@ struct V3Origin {
             return unavailable(status.message, isUnsent: true)
         }
         let isUnavailable = [1, 4, 14].contains(status.code) && status != .init(.unhealthy)
-        return isUnavailable ? unavailable(status.message) : .refused(status)
+        // The response alone was too large.
+        let wasApplied = status.message.hasPrefix("etcdserver: the write was applied")
+        return isUnavailable || wasApplied ? unavailable(status.message) : .refused(status)
     }
 
     func unavailable(_ reason: String, isUnsent: Bool = false) -> V3ClientError {
