@@ -39,6 +39,27 @@ import Testing
         #expect(result.status == 2 && result.errors.contains("same cluster"), "\(result.errors)")
     }
 
+    @Test(arguments: [2, 3]) func aWriteThatIsAppliedLateIsCorrected(api: Int) throws {
+        let target = try KvdCluster(size: 1).started()
+        let (here, there) = ("kvctl --api \(api)", "kvctl --api \(api) -e \(Self.url(target))")
+        try kvctl.expect("\(here) set /k 0", "")
+        let mirror = try follow(
+            "--api \(api) --from \(Self.url(source)) -e \(Self.url(target)) --timeout 1")
+        defer { withExtendedLifetime(mirror) {} }
+        func waitForCopy() throws {
+            try waitUntil("the copy", within: .seconds(60)) {
+                try kvctl.run("\(there) get /k").output == "2\n"
+            }
+        }
+        target.members[0]?.kill(SIGSTOP)
+        try kvctl.expect("\(here) set /k 1; \(here) set /k 2", "")
+        try waitUntil("a timeout") { kvctl.read("mirror.err").contains("kvctl: ") }
+        target.members[0]?.kill(SIGCONT)
+        try waitForCopy()
+        try kvctl.expect("\(there) set /k 1", "")
+        try waitForCopy()
+    }
+
     /// The v2 API returns U+FFFD for each byte that is not UTF-8.
     @Test func aCopyNamesTheKeysThatItChanges() throws {
         let target = try KvdCluster(size: 1).started()

@@ -18,25 +18,36 @@ struct MirrorEngine: Sendable {
 
     /// - Parameter follows: whether to keep mirroring changes after the copy.
     func run(follows: Bool) async throws {
-        let mirrored = MirroredKeys()
+        let (mirrored, late) = (MirroredKeys(), LateWrites())
         var hasCopied = false
         while !Task.isCancelled {
             do {
                 let pass = try await begin(follows ? .following : .copy)
-                try await withThrowingTaskGroup(of: Void.self) { group in
-                    group.addTask { try await pass.keepAlive() }
+                let reason = try await withThrowingTaskGroup(of: String?.self) { group -> String? in
+                    group.addTask {
+                        try await pass.keepAlive()
+                        return nil
+                    }
                     defer { group.cancelAll() }
                     let position = try await copy(pass, mirrored)
-                    guard follows else { return }
+                    guard follows else { return nil }
                     hasCopied = true
                     Console.note("\(name): following the changes after \(position)")
-                    group.addTask { try await pass.follow(recordingIn: mirrored) }
-                    try await group.next()
+                    group.addTask {
+                        try await pass.follow(recordingIn: mirrored)
+                        return nil
+                    }
+                    group.addTask {
+                        try await late.wait(during: pass)
+                        return "a failed write may have been applied late"
+                    }
+                    return try await group.next() ?? nil
                 }
                 guard follows, !Task.isCancelled else { return }
-                Console.note("\(name): \(pass.reasonToCopyAgain); copying again")
+                Console.note("\(name): \(reason ?? pass.reasonToCopyAgain); copying again")
             } catch  where Self.isPassing(error, hasCopied: hasCopied) {
                 Console.note("kvctl: \(error); copying again")
+                if case .outcomeUnknown? = error as? V3ClientError { late.expect() }
                 try await Task.sleep(for: .seconds(1))
             }
         }

@@ -28,6 +28,8 @@ protocol MirrorPass: Sendable {
     /// Keeps the keys from expiring that the source renews. Returns if only a new copy can.
     func keepAlive() async throws
     var reasonToCopyAgain: String { get }
+    /// Returns whether a write was repeated since the last call.
+    func takeRepeatedWrite() -> Bool
 }
 
 enum MirrorPurpose { case comparison, copy, following }

@@ -70,6 +70,7 @@ struct MirrorWriter: Sendable {
                     return nil
                 case .refused(let reason): throw CommandError("\(change.key): \(reason)")
                 case .unavailable(let reason):
+                    sessions.hasRepeatedWrite.store(true, ordering: .relaxed)
                     if pause > .seconds(1) {
                         Console.note("kvctl: waiting for the target: \(reason)")
                     }

@@ -77,6 +77,9 @@ final class RevisionPass: MirrorPass {
     }
 
     func keepAlive() async throws { try await leases.keepAlive() }
+
+    /// A failed write ends this pass.
+    func takeRepeatedWrite() -> Bool { false }
 }
 
 /// The keys below a prefix at one revision, one by one.

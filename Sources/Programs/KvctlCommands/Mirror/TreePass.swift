@@ -219,6 +219,10 @@ final class TreePass: MirrorPass {
         }
     }
 
+    func takeRepeatedWrite() -> Bool {
+        sessions.hasRepeatedWrite.exchange(false, ordering: .relaxed)
+    }
+
     /// Reads the tree, retrying while the source is unreachable.
     private func patientTree(_ directory: String) async throws -> KeysResponse {
         while true {
