@@ -328,4 +328,12 @@ import Testing
             """)
         #expect(result.output.contains("got one") && result.output.contains("then two"))
     }
+
+    @Test func aBackupWithoutAQuorumSaysSo() throws {
+        let (two, kvctl) = try KvctlSession.started(size: 2, extra: MemberSetup.fastTiming)
+        #expect(try !kvctl.run("kvctl backup b").errors.contains("may lack recent writes"))
+        two.killNine(1)
+        let result = try kvctl.run("kvctl backup b")
+        #expect(result.status == 0 && result.errors.contains("may lack recent writes"), "\(result)")
+    }
 }

@@ -6,6 +6,22 @@ import Testing
 
 /// `kvctl recover`
 @Suite struct RecoverTests {
+    @Test func aRejoiningMemberIsNoWitness() throws {
+        let (cluster, kvctl) = try KvctlSession.started(size: 3, extra: MemberSetup.fastTiming)
+        for member in 0..<3 { cluster.members[member]?.stop(SIGTERM) }
+        try kvctl.expect("touch \(cluster.folder.path("m2.etcd"))/member/REJOIN", "")
+        try cluster.start(1)
+        try waitUntil("its status") {
+            (try? cluster.client(1).request("GET", "/v2/status"))?.status == 200
+        }
+        let recover = "kvctl recover \(cluster.folder.path("m1.etcd"))"
+        let plan = try kvctl.run("\(recover) \(cluster.folder.path("m3.etcd")) --dry-run")
+        #expect(plan.output.contains("No acknowledged write is missing"), "\(plan)")
+        cluster.killNine(1)
+        #expect(try kvctl.run("\(recover) -y").status == 0)
+        try kvctl.expect("\(recover) -y", "", status: 1, errors: "is recovered already")
+    }
+
     @Test func theLongestLogBecomesANewCluster() throws {
         let (cluster, kvctl) = try KvctlSession.started(size: 5, extra: MemberSetup.fastTiming)
         let dirs = (1...5).map { cluster.folder.path("m\($0).etcd") }

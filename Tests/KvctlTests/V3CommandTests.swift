@@ -76,6 +76,14 @@ import Testing
             "kvctl -u app:pw import --dry-run file", "", status: 1, errors: "permission denied")
     }
 
+    @Test func revokesARightBesideAnotherRangeFromTheSameKey() throws {
+        try expect(
+            """
+            kvctl role add r; kvctl role grant r --read /a --write /a --read '/a*' --write '/a*'
+            kvctl role revoke r --write '/a*'; kvctl role list r | tr -s ' '
+            """, "ROLE READ WRITE\nr /a,/a* /a\n")
+    }
+
     @Test func aUserWhoCannotReadRemovesADirectorysOwnKey() throws {
         try expect(
             """

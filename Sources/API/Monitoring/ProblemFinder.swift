@@ -62,6 +62,12 @@ struct ProblemFinder {
                     "reads wait until this member has caught up with the others",
                     help: "wait; if this persists, check that a majority of members is running"))
         }
+        if engine.isRejoining {
+            found.append(
+                Problem(
+                    "rejoining", "this member does not vote until it has the entries that it lost",
+                    help: "wait; if this persists, check that a majority of the others is running"))
+        }
         if engine.leadership.leader == .none {
             found.append(
                 Problem(

@@ -166,7 +166,10 @@ extension KVClient {
 
 extension KVClient {
     /// Streams a large response from the first member that provides it.
-    package func download(_ path: String) async throws(KVClientError) -> HTTPStream {
+    package func download(_ path: String, from preferred: String? = nil) async throws(KVClientError)
+        -> HTTPStream
+    {
+        if let preferred { members.prefer(preferred) }
         var failures: [EndpointFailure] = []
         for endpoint in await candidates() {
             let answer: HTTPAnswer

@@ -24,7 +24,7 @@ extension Kvctl {
                 throw CommandError.usage("\(file) is not a regular file. Specify a file name.")
             }
             let client = try connection.forAdministration.client()
-            let stream = try await client.download("/v2/admin/backup")
+            let stream = try await client.download("/v2/admin/backup", from: Self.current(client))
             let pending = try PendingFile(file, suffix: ".part", storage: storage)
             defer { pending.discard() }
             var count = 0
@@ -41,6 +41,16 @@ extension Kvctl {
             }
             try pending.publish()
             Console.note("\(file): \(count) bytes")
+        }
+
+        /// Returns a member that reaches a quorum. One that is cut off has old keys.
+        private static func current(_ client: KVClient) async -> String? {
+            for endpoint in client.configuration.endpoints
+            where await MemberReport.hasQuorum(endpoint, client) != false {
+                return endpoint
+            }
+            Console.note("kvctl: no endpoint reaches a quorum, so a backup may lack recent writes")
+            return nil
         }
 
         /// A gateway can end a response properly although the member has not.
@@ -64,8 +74,8 @@ extension Kvctl {
             abstract: "Create a data dir for a member of a new cluster from a backup.",
             discussion: """
                 Run it for each member, with the same --initial-cluster and its own --name, and \
-                then start kvd with that --name and --data-dir. TTLs resume from the time of the \
-                backup.
+                then start kvd with that --name and --data-dir. v2 keys keep their expiration \
+                times.
                 """)
         @Argument(help: "The backup, or the directory of --wal-archive.", completion: .file())
         var file: String

@@ -51,7 +51,9 @@ extension Kvctl {
             if connection.output == .json { return try JSONOutput.show(added) }
             let members = try await MemberAccess(client, isV3: connection.isV3).members
             let cluster = members.flatMap { member in
-                member.peerURLs.map { "\(member.id == added.id ? name : member.name)=\($0)" }
+                // The new member finds the others by their URLs, and needs distinct names.
+                let other = ["", name].contains(member.name) ? member.id : member.name
+                return member.peerURLs.map { "\(member.id == added.id ? name : other)=\($0)" }
             }
             Console.print(
                 """

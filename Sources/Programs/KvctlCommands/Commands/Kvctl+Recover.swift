@@ -72,6 +72,9 @@ extension Kvctl {
                 if other.isBetter(than: best) { best = other }
             }
             guard let member = own.membership.enrolled(own.member), !member.name.isEmpty else {
+                guard own.history.origin != .recovered else {
+                    throw CommandError("\(dataDir) is recovered already. Start its member.")
+                }
                 throw CommandError(
                     "\(dataDir) does not belong to a started member. Specify another survivor's, "
                         + "or use kvd-dump restore.")

@@ -86,6 +86,11 @@ struct V2UndoTarget: UndoTarget {
         // A refresh raises a key's index, and watches get no change for it.
         past.refreshed = Set(past.keys.filter { $0.value.modified > number }.keys)
         if history.mayBeCut { past.notes = [Self.unconfirmedEnd] }
+        if written.contains(where: { $1.expiration != nil && past.keys[$0] != nil }) {
+            past.notes.append(
+                "the history omits refreshes, so keys below a removed directory may have had "
+                    + "other TTLs. --from has them")
+        }
         return past
     }
 

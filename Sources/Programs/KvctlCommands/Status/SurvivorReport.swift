@@ -12,6 +12,7 @@ struct SurvivorRow: Sendable {
     /// Whether it has all that its member has acknowledged.
     var isWhole: Bool
     var isRunning = false
+    var mayVote = true
     var hasQuorum = false
 }
 
@@ -23,10 +24,12 @@ extension SurvivorRow {
     /// An etcd and a kvd before 0.4 tell only how far they have applied.
     init(_ id: MemberID, _ witness: Witness, hasQuorum: Bool) {
         let index = witness.status?.logIndex
+        let isRejoining = witness.status?.problems.contains { $0.name == "rejoining" } == true
         self.init(
             member: id, source: witness.url,
             end: .init(term: witness.status?.logTerm ?? 0, index: index ?? witness.appliedIndex),
-            isWhole: index != nil, isRunning: true, hasQuorum: hasQuorum)
+            isWhole: index != nil && !isRejoining, isRunning: true, mayVote: !isRejoining,
+            hasQuorum: hasQuorum)
     }
 }
 
@@ -64,7 +67,7 @@ struct SurvivorReport {
     /// Throws if the cluster can go on by itself, or if a running survivor has more of its log.
     func checkQuorumIsLost(own: MemberID) throws {
         let running = rows.filter(\.isRunning)
-        let alive = voters.intersection(running.map(\.member) + [own])
+        let alive = voters.intersection(running.filter(\.mayVote).map(\.member) + [own])
         let evidence =
             alive.count >= quorum
             ? "\(alive.count) of \(voters.count) members are available"

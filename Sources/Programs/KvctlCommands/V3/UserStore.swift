@@ -104,13 +104,16 @@ private struct V3Users: UserStore {
                 shown
                 ?? (pattern.hasSuffix("*")
                     ? .prefix(ByteString(pattern.utf8.dropLast())) : .key(ByteString(pattern)))
-            let old = present.first { $0.keys == keys }?.access
-            let mayRead = read.contains(pattern) ? isAllowed : old != nil && old != .write
-            let mayWrite = write.contains(pattern) ? isAllowed : old != nil && old != .read
-            guard mayRead || mayWrite else {
+            let old = present.filter { $0.keys == keys }.map(\.access)
+            let mayRead = read.contains(pattern) ? isAllowed : old.contains { $0 != .write }
+            let mayWrite = write.contains(pattern) ? isAllowed : old.contains { $0 != .read }
+            // A grant replaces only the first permission that begins at its key.
+            let isReplaced =
+                old.count == 1 && present.first { $0.keys.key == keys.key }?.keys == keys
+            if !isAllowed, !isReplaced || !(mayRead || mayWrite) {
                 try await v3.revokePermission(for: keys, from: role)
-                continue
             }
+            guard mayRead || mayWrite else { continue }
             try await v3.grant(
                 .init(mayRead && mayWrite ? .readWrite : mayRead ? .read : .write, keys), to: role)
         }
