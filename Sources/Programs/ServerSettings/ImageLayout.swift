@@ -15,21 +15,34 @@ package struct ImageLayout: Sendable {
 
     /// Empty, unless the image's files are unpacked into a folder.
     private let root: String
+    /// Whether the working directory is `/`, so that relative paths need no search.
+    private let isAtRoot: Bool
+    /// Whether `ETCD_DATA_DIR` has the image's value.
+    private let namesOwnVolume: Bool
 
     private var etcdVolume: String { root + Self.workingDirectory }
     private var ownVolume: String { "\(root)/var/lib/kvd" }
 
     /// Returns nil outside the image. If the data need no search, and the command may be one for
-    /// kvd's earlier image, it also returns nil, and changes to `/`.
+    /// kvd's earlier image, it changes to `/`. The process can start over there.
     package static func enter(arguments: [String], environment: [String: String]) -> ImageLayout? {
         guard let pointer = getcwd(nil, 0) else { return nil }
         defer { free(pointer) }
         let path = String(cString: pointer)
-        guard path.hasSuffix(workingDirectory) else { return nil }
-        let image = ImageLayout(root: String(path.dropLast(workingDirectory.count)))
-        guard access(image.ownVolume, F_OK) == 0 else { return nil }
-        guard image.beginsAtRoot(roughValues(arguments, environment)) else { return image }
-        return chdir("\(image.root)/") == 0 ? nil : image
+        let isAtRoot = !path.hasSuffix(workingDirectory)
+        let root = path == "/" ? "" : String(path.dropLast(isAtRoot ? 0 : workingDirectory.count))
+        func layout(isAtRoot: Bool) -> ImageLayout {
+            let isOwn = environment["ETCD_DATA_DIR"] == "\(root)/var/lib/kvd"
+            return ImageLayout(root: root, isAtRoot: isAtRoot, namesOwnVolume: isOwn)
+        }
+        let image = layout(isAtRoot: isAtRoot)
+        guard access(image.ownVolume, F_OK) == 0, access(image.etcdVolume, F_OK) == 0 else {
+            return nil
+        }
+        guard !isAtRoot, image.beginsAtRoot(roughValues(arguments, environment)) else {
+            return image
+        }
+        return layout(isAtRoot: chdir("\(root)/") == 0)
     }
 
     /// The flags cannot be parsed yet, because the configuration file may have a relative path.
@@ -61,7 +74,15 @@ package struct ImageLayout: Sendable {
     }
 
     func chooseDataDirectory(in values: inout FlagValues) {
-        if values.variables["data-dir"] == "ETCD_DATA_DIR", values.dataDir == ownVolume {
+        // A configuration file replaces the variable, but other places are lost with the container.
+        let name = values.dataDirectory
+        let isUnplaced =
+            namesOwnVolume && values.dataDir.isEmpty && access(name, F_OK) != 0 && !isInRoot(name)
+        if isUnplaced { values.set("data-dir", to: ownVolume, by: .derived(from: "data-dir")) }
+        guard !isAtRoot else { return }
+        if isUnplaced || values.variables["data-dir"] == "ETCD_DATA_DIR",
+            values.dataDir == ownVolume
+        {
             reconsiderVariable(in: &values)
         }
         let path = values.dataDirectory
