@@ -67,4 +67,28 @@ struct ImageVolumeTests {
             up --config-file kvd.yml; test -d "$top/data/member"
             """)
     }
+
+    @Test(arguments: ["", "/var/lib/etcd"]) func aFileWithoutADataDirUsesTheVolume(place: String)
+        throws
+    {
+        try expectInImage(
+            """
+            echo 'name: default' >"$top\(place)/kvd.yml"
+            up --config-file "$top\(place)/kvd.yml"; test -d "$top/var/lib/kvd/member"
+            """)
+    }
+
+    @Test func aLoneMemberTakesNoRaftMessageFromElsewhere() throws {
+        try expectInImage(
+            """
+            export ETCD_LISTEN_PEER_URLS=$(grep -oP 'ETCD_LISTEN_PEER_URLS=\\K\\S+' "$file")
+            ip address add 10.0.0.9/32 dev lo; up
+            id=$(curl -si 10.0.0.9:2380/members | grep -ioP 'cluster-id: \\K\\w+')
+            as=(-H "X-Etcd-Cluster-ID: $id" -HX-{Server,Min-Cluster}-Version:2.3.0)
+            isRefused() { curl -s $1:2380/raft "${as[@]}" -d x | grep 'no peers'; }
+            isRefused 10.0.0.9; if isRefused 127.0.0.1; then false; fi
+            etcdctl member add second --learner --peer-urls http://10.0.0.9:2390
+            if isRefused 10.0.0.9; then false; fi
+            """)
+    }
 }

@@ -1,3 +1,4 @@
+internal import Addresses
 internal import HTTPServer
 internal import Logging
 internal import NIOCore
@@ -71,7 +72,7 @@ final class PeerServerHandler: ChannelInboundHandler {
             head.headers.trimValues()
             part = .head(head)
             requestSince = lastReadAt
-            transport.reportCaller(in: head.headers)
+            if mayBePeer { transport.reportCaller(in: head.headers) }
             shortPost = ShortPost(head)
         case .body(let bytes): if shortPost?.append(bytes) == false { shortPost = nil }
         case .end: requestSince = nil
@@ -79,7 +80,7 @@ final class PeerServerHandler: ChannelInboundHandler {
         guard admits(part, context) else { return }
         let action = connection.received(
             part, transport.rules, standing: transport.standing(of:),
-            historyRefusal: transport.historyRefusal(of:))
+            historyRefusal: { mayBePeer ? transport.historyRefusal(of: $0) : Self.aloneText })
         switch (part, action) {
         case (_, .decode): break
         case (.end, _): endPost()
@@ -87,6 +88,18 @@ final class PeerServerHandler: ChannelInboundHandler {
         }
         run(action, context)
     }
+
+    /// A single member often listens on all addresses without a reason, as in the image. No peer of
+    /// it can call from another machine.
+    private var mayBePeer: Bool {
+        guard transport.configuration.peerURLs.allSatisfy(\.isLoopbackHost),
+            let host = context?.remoteAddress?.ipAddress?.withoutIPv4Mapping,
+            host != "::1", !host.hasPrefix("127.")
+        else { return true }
+        return !transport.isAloneOnLoopback
+    }
+
+    private static let aloneText = "this member has no peers, and advertises a URL on loopback"
 
     /// The body's memory is free, or soon will be.
     private func endPost() {

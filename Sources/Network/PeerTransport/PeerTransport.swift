@@ -228,6 +228,13 @@ package final class PeerTransport {
         sender.start()
     }
 
+    var isAloneOnLoopback: Bool {
+        guard let members = delegate?.members, members.map(\.id) == [configuration.member] else {
+            return false
+        }
+        return members[0].peerURLs.allSatisfy { (try? EndpointURL($0))?.isLoopbackHost == true }
+    }
+
     /// Whether another snapshot can be received. Two from the same member would share a file.
     func hasRoomForSnapshot(from peer: MemberID) -> Bool {
         receivingFrom.count < SnapshotTransfer.receptionsMax && !receivingFrom.contains(peer)
