@@ -58,7 +58,7 @@ struct ReadErrorTests {
             """
             up; down; cp default.etcd/member/mode before
             \(failing("*/member/\(file)", with: EIO, period: 1000))
-            refused '\(file).*EIO' $wrapper kvd
+            if [ \(file) = mode ]; then up; down; else refused 'db.*EIO' $wrapper kvd; fi
             cmp before default.etcd/member/mode
             """)
     }

@@ -16,15 +16,18 @@ package struct ModeFile<IO: FileStorage>: Sendable {
     private static var strict: EtcdMode.Record { EtcdMode.Record(rules: .etcd3) }
 
     /// A file that cannot be read counts as etcd 3's rules, because damage must let no caller in.
-    package var record: EtcdMode.Record {
-        do { return try read() } catch {
+    package var record: EtcdMode.Record { recalled.record }
+
+    /// `isGuess` is set if a system call has failed. Such a record must not be saved.
+    package var recalled: (record: EtcdMode.Record, isGuess: Bool) {
+        do { return (try read(), false) } catch {
             // The start reports a data dir that it cannot enter.
-            return error.operation == .inspect && error.isDenied ? EtcdMode.Record() : Self.strict
+            let isClosed = error.operation == .inspect && error.isDenied
+            return (isClosed ? EtcdMode.Record() : Self.strict, true)
         }
     }
 
-    /// As `record`, but throws if a system call fails.
-    package func read() throws(StorageError) -> EtcdMode.Record {
+    private func read() throws(StorageError) -> EtcdMode.Record {
         guard try storage.kind(of: path) != nil else {
             // This empty file is the record's earlier form.
             let isFormer = try storage.kind(of: "\(parentPath(of: path))/ETCD3") != nil

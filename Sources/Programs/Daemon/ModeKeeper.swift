@@ -4,6 +4,7 @@ import Logging
 import MemberDriver
 import NIOCore
 import PeerTransport
+import Platform
 import RaftModel
 import ServerSettings
 import StateRecovery
@@ -28,7 +29,7 @@ enum ModeKeeper {
         var mode = configuration.mode
         mode.start.database = Etcd3DataDirectory.sign(in: configuration.dataDirectory)
         if machine.holdsMember(configuration.dataDirectory, configuration.walDirectory) {
-            mode.record = StartProbe.record(in: file(configuration))
+            (mode.record, mode.isRecordGuessed) = file(configuration).recalled
             if Etcd3DataDirectory(configuration)?.isUntouched == true { mode.record.hasV3 = true }
         } else {
             mode.record = EtcdMode.Record(hasV3: true)
@@ -55,17 +56,13 @@ enum ModeKeeper {
     ) throws(StartError) -> ServerConfiguration {
         var configuration = secured
         configuration.mode = startup.mode
-        if configuration.trustsAuthority, !configuration.mode.followsEtcd3,
-            isFormerEtcd3(startup, configuration, client)
-        {
-            configuration.mode.record.rules = .formerEtcd3
-        }
+        let isOpen = configuration.trustsAuthority && !configuration.mode.followsEtcd3
+        let inquiry = ModeInquiry(startup, configuration, client)
+        let answer = isOpen ? inquiry.isFormerEtcd3() : false
+        if answer == true { configuration.mode.record.rules = .formerEtcd3 }
         if startup.start.usesV3 { configuration.mode.record.hasV3 = true }
         let record = configuration.mode.settled(trustsAuthority: configuration.trustsAuthority)
-        // A member must start on a full volume, to free it.
-        do { try file(configuration).save(record) } catch {
-            log.warning("the mode could not be saved for the next start: \(error)")
-        }
+        save(record, of: secured.mode, in: file(configuration))
         configuration.mode.record = record
         let mode = configuration.mode
         log.info("mode: \(mode.summaryOfVersion(usesV3: startup.start.usesV3))")
@@ -74,23 +71,68 @@ enum ModeKeeper {
             try security.admitCallers(as: configuration)
             Daemon.write(configuration.trustedCANotes)
         }
+        if answer == nil, !mode.followsEtcd3 { askLater(inquiry, configuration, security) }
         return configuration
     }
 
-    /// A member that joined while the others were too old to tell asks again at each start.
-    private static func isFormerEtcd3(
+    /// A member must start on a full volume, to free it.
+    static func save(_ record: EtcdMode.Record, of mode: EtcdMode, in file: ModeFile<PosixStorage>)
+    {
+        guard !mode.isRecordGuessed else {
+            return log.warning("\(file.path) could not be read, so etcd 3's rules apply for now")
+        }
+        do { try file.save(record) } catch {
+            log.warning("the mode could not be saved for the next start: \(error)")
+        }
+    }
+
+    /// Members that start together get no answer. A thread asks until it knows.
+    private static func askLater(
+        _ inquiry: ModeInquiry, _ configuration: ServerConfiguration, _ security: ServerSecurity
+    ) {
+        WorkerThread(named: "kvd-mode") {
+            var (answer, seconds) = (Bool?.none, Int64(1))
+            while answer == nil {
+                seconds = min(2 * seconds, 60)
+                MachineClock.sleep(nanoseconds: seconds * 1_000_000_000)
+                answer = inquiry.isFormerEtcd3()
+            }
+            guard answer == true else { return }
+            var strict = configuration
+            strict.mode.record.rules = .formerEtcd3
+            log.notice("mode: \(strict.mode.summaryOfAccess)")
+            do throws(StartError) { try security.admitCallers(as: strict) } catch {
+                Daemon.write(error.notes)
+            }
+            save(strict.mode.record, of: strict.mode, in: file(strict))
+        }.detach()
+    }
+}
+
+/// A member that joined while the others were too old to tell asks again at each start.
+private struct ModeInquiry: Sendable {
+    private let urls: [EndpointURL]
+    private let timeout: TimeAmount
+    private let cluster: ClusterID
+    private let client: PeerClient
+
+    init(
         _ startup: MemberStartup.Result, _ configuration: ServerConfiguration, _ client: PeerClient
-    ) -> Bool {
+    ) {
         var urls = startup.hosts.compactMap(Peer.init).flatMap(\.urls)
         if urls.isEmpty, configuration.initialClusterState == .existing {
             urls = configuration.initialCluster.members.filter { $0.name != configuration.name }
                 .flatMap(\.urls)
         }
-        let timeout = TimeAmount.seconds(startup.hosts.isEmpty ? 1 : 10)
-        return urls.map { client.fetchMembers(from: [$0], timeout: timeout) }.contains {
-            guard let listing = try? $0.wait() else { return false }
-            return listing.cluster == startup.start.identity.clusterID
-                && listing.mode?.rules == .formerEtcd3
-        }
+        (self.urls, self.client, cluster) = (urls, client, startup.start.identity.clusterID)
+        timeout = .seconds(startup.hosts.isEmpty ? 1 : 10)
+    }
+
+    /// Blocks. Returns nil while a peer that has not answered may know it.
+    func isFormerEtcd3() -> Bool? {
+        let listings = urls.map { client.fetchMembers(from: [$0], timeout: timeout) }
+            .compactMap { try? $0.wait() }.filter { $0.cluster == cluster }
+        if listings.contains(where: { $0.mode?.rules == .formerEtcd3 }) { return true }
+        return listings.count == urls.count ? false : nil
     }
 }

@@ -28,7 +28,8 @@ struct ProxyMode: Sendable {
 
     /// Changes no file.
     static func recall(_ configuration: inout ServerConfiguration) {
-        configuration.mode.record = StartProbe.record(in: file(configuration))
+        let recalled = file(configuration).recalled
+        (configuration.mode.record, configuration.mode.isRecordGuessed) = recalled
         configuration.mode.record.hasV3 = true
     }
 
@@ -82,9 +83,7 @@ struct ProxyMode: Sendable {
         if configuration.mayAdmitCallersWithoutCertificate {
             try security.admitCallers(as: settled)
         }
-        do { try Self.file(configuration).save(settled.mode.record) } catch {
-            log.warning("the mode could not be saved for the next start: \(error)")
-        }
+        ModeKeeper.save(settled.mode.record, of: settled.mode, in: Self.file(configuration))
         log.info("mode: \(settled.mode.summaryOfAccess)")
     }
 }

@@ -1,8 +1,6 @@
-import Cluster
 import Glibc
 import Logging
 import LogOutput
-import StateRecovery
 import StorageIO
 
 /// Asks whether the data dir has a file, where the answer decides on access rules or safety checks.
@@ -16,15 +14,5 @@ enum StartProbe {
             LogSink.standardError.write("\(error)", level: .error)
             exit(1)
         }
-    }
-
-    /// Reads a mode that the start saves again, so a guess would stay for good.
-    static func record(in file: ModeFile<PosixStorage>) -> EtcdMode.Record {
-        var found: EtcdMode.Record?
-        _ = finds { () throws(StorageError) in
-            found = try file.read()
-            return true
-        }
-        return found ?? file.record
     }
 }

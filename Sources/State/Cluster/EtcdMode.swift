@@ -25,6 +25,8 @@ package struct EtcdMode: Equatable, Sendable {
 
     package var start: Start
     package var record: Record
+    /// Whether `record` stands in for a file that could not be read.
+    package var isRecordGuessed = false
 
     package init(_ start: Start = Start(), _ record: Record = Record()) {
         (self.start, self.record) = (start, record)
