@@ -268,6 +268,28 @@ import Testing
         #expect(cluster[victim].isReadable && cluster.value(of: "/odd", on: victim) == nil)
     }
 
+    /// The member that differs needs the reports of both others, and no write follows.
+    @Test(arguments: [false, true]) func aComparisonOutlastsALostProposal(isInquiry: Bool) throws {
+        let (cluster, leader) = try started(size: 3, verifyEvery: 10_000)
+        let (victim, other) = ((leader + 1) % 3, (leader + 2) % 3)
+        cluster.tick(times: 5)
+        try Array("/1/odd".utf8).withUnsafeBytes { path in
+            _ = try cluster[victim].state.v2Store.set(path, Update(value: path), now: 0)
+        }
+        var count = 0
+        cluster.isDelayed = { message in
+            guard message.kind == .propose, message.from == cluster.ids[other],
+                message.entries.contains(where: { $0.data.contains("/hash/".utf8) })
+            else { return false }
+            count += 1
+            return count == (isInquiry ? 1 : 2)
+        }
+        cluster.members[other].crash()
+        cluster.members[other].restart()
+        #expect(cluster.tick(until: { cluster.members[victim].wasVoid }))
+        #expect(cluster.delayed.count == 1)
+    }
+
     @Test func aDamagedMemberRefusesRequests() throws {
         let (cluster, leader) = try started(size: 3, verifyEvery: 10)
         let victim = (leader + 1) % 3
@@ -275,11 +297,14 @@ import Testing
         try path.withUnsafeBytes { path in
             _ = try cluster[victim].state.v2Store.set(path, Update(value: path), now: 0)
         }
+        cluster.members[victim].storage.inject(StorageFault(.open, on: "VOID", .fail(5)))
         for _ in 0..<100 where !cluster.members[victim].wasVoid {
             _ = cluster.put("/k", "v", on: leader)
             cluster.step()
         }
         cluster.cutOff = [victim]
+        let storage = cluster.members[victim].storage
+        #expect(cluster.tick(until: { (try? storage.kind(of: "/data/member/VOID")) == .file }))
         try #require(cluster.members[victim].wasVoid && !cluster[victim].isReadable)
         let read = cluster.readLinearizably(on: victim)
         let write = cluster.put("/x", "y", on: victim)

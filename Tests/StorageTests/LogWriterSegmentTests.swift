@@ -250,8 +250,9 @@ import Testing
     }
 
     /// A snapshot releases old segments, which frees space.
-    @Test func releasesFreeSpace() throws {
+    @Test(arguments: [false, true]) func releasesFreeSpace(failsOnce: Bool) throws {
         let fixture = try fixture()
+        if failsOnce { fixture.storage.inject(StorageFault(.remove, on: ".wal", .fail(28))) }
         fixture.storage.capacityBytes = 8192 * 6
         let harness = Harness(try fixture.create())
         #expect(harness.submit { !harness.isFull })

@@ -41,6 +41,8 @@ package final class MemberDriver<IO: MemberIO> {
     /// The last index written to `AppliedIndexFile`, or being written.
     private var notedIndex: UInt64 = 0
     private var isNotingIndex = false
+    /// The last value of each note, and when to repeat its failed write.
+    private var notes: [DataDirectoryNote: (isSet: Bool, retryAt: Int64?)] = [:]
     /// The term in which this member led at the end of the last turn.
     var leadingTerm: UInt64?
     /// Set while etcd 3's database has its name.
@@ -150,6 +152,7 @@ package final class MemberDriver<IO: MemberIO> {
         feeds.tick(isLeader: engine.isLeader, now: io.clocks.monotonic)
         releaseLog()
         sweepVolumeIfDue()
+        retryNotes()
         contest.tick(now: io.clocks.monotonic)
         updateHistory()
         askNewcomersAgain()
@@ -333,18 +336,28 @@ package final class MemberDriver<IO: MemberIO> {
             change(.stateIsVoid, isSet: true)
         }
         if effects.hasRejoined {
-            change(.rejoining, isSet: false) { [weak self] in self?.io.note(.rejoined) }
+            change(.rejoining, isSet: false)
         }
     }
 
-    private func change(
-        _ note: DataDirectoryNote, isSet: Bool, then done: @escaping () -> Void = {}
-    ) {
+    private func change(_ note: DataDirectoryNote, isSet: Bool) {
+        notes[note] = (isSet, nil)
         writeNote { directory throws(StorageError) in
             if isSet { try directory.leave(note) } else { try directory.remove(note) }
-        } then: { [log] error in
-            guard let error else { return done() }
+        } then: { [weak self] error in
+            guard let self else { return }
+            guard let error else { return note == .rejoining ? io.note(.rejoined) : () }
             log.error("the note \(note.rawValue) could not be changed: \(error)")
+            notes[note]?.retryAt = io.clocks.monotonic + 5_000_000_000
+        }
+    }
+
+    private func retryNotes() {
+        for note in DataDirectoryNote.allCases {
+            guard let (isSet, due) = notes[note], let due, due <= io.clocks.monotonic else {
+                continue
+            }
+            change(note, isSet: isSet)
         }
     }
 

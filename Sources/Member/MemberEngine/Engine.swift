@@ -171,6 +171,7 @@ extension Engine {
         performDuties()
         promoteLearner()
         if !needsStateTransfer { proposeHash(hashes.yield(to: leader, now: now)) }
+        if !needsStateTransfer, isHealthy { proposeHash(hashes.lost(now: now)) }
         let standing = standing
         let commands = v3.tick(
             &raft, state, standing: standing, isMemoryFull: memory.stopsGrowth, now: now,
@@ -940,6 +941,7 @@ extension Engine {
         hashes.stateReplaced()
         memory.snapshotLoaded()
         proposals.snapshotInstalled()
+        confChanges.snapshotInstalled()
         updateMembership()
         effects.peersChanged = true
         clusterLog.writeInstallation(of: snapshot.image, replacing: before)
@@ -1111,6 +1113,7 @@ extension Engine {
     private func proposeHash(_ report: HashReport?) {
         if let report, hashes.mayPropose(state, raft) {
             proposals.add(.reportHash(report), now: now)
+            hashes.proposed(report, now: now)
         }
     }
 

@@ -6,6 +6,8 @@ import Synchronization
 extension LogWriterLoop {
     func startJobs() {
         if !preparesLater || isTimeToRetry {
+            // No new segment would repeat a release that has failed.
+            if preparesLater { wal.mayRelease = true }
             if let preparation = wal.nextPreparation() {
                 segmentWorker.submit(.prepare(preparation))
             }

@@ -111,6 +111,9 @@ struct ConfChanges {
 
     mutating func removeAll(where isGivenUp: (UInt64) -> Bool) { queue.removeAll(where: isGivenUp) }
 
+    /// The snapshot may contain a change, whose repeat would be refused. Its client times out.
+    mutating func snapshotInstalled() { queue.removeThoseInLog() }
+
     private static func id(of entry: Entry) -> UInt64? {
         guard let change = try? ConfChange.decode(entry.data), change.id != 0 else { return nil }
         return change.id

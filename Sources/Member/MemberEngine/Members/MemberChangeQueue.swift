@@ -85,4 +85,6 @@ struct MemberChangeQueue {
     mutating func removeAll(where isGivenUp: (UInt64) -> Bool) {
         changes.removeAll { isGivenUp($0.id) }
     }
+
+    mutating func removeThoseInLog() { changes.removeAll(where: \.mayBeInLog) }
 }

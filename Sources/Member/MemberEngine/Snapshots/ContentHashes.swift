@@ -26,6 +26,8 @@ struct ContentHashes: Sendable {
         var isSettled = false
         /// When to side with the leader, on the monotonic clock; nil for never.
         var yieldsAt: Int64?
+        /// When to report again, if this member's report is not in the log by then.
+        var repeatsAt: Int64?
     }
 
     /// The number of rounds kept. Reports for older ones are ignored.
@@ -50,6 +52,24 @@ struct ContentHashes: Sendable {
             else { continue }
             rounds[position].round.yieldsAt = next
             return (index, hash)
+        }
+        return nil
+    }
+
+    mutating func expectOwnReport(at index: UInt64, by time: Int64) {
+        withRound(at: index) { $0.repeatsAt = time }
+    }
+
+    /// Returns a report of `member` that is overdue in an open round. It is due again at `next`.
+    mutating func lostReport(of member: MemberID, now: Int64, next: Int64) -> (
+        index: UInt64, hash: UInt64
+    )? {
+        for (position, (index, round)) in rounds.enumerated() where !round.isSettled {
+            guard let due = round.repeatsAt, due <= now, let own = round.own,
+                round.reports[member] == nil
+            else { continue }
+            rounds[position].round.repeatsAt = next
+            return (index, own)
         }
         return nil
     }

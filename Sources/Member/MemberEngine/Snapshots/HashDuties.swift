@@ -9,6 +9,8 @@ struct HashDuties {
     private let configuration: EngineConfiguration
     private let patience: Int64
     private var hashes = ContentHashes()
+    /// This member's inquiry and when to repeat it, until any inquiry is applied.
+    private var inquiry: (report: HashReport, dueAt: Int64)?
 
     init(_ configuration: EngineConfiguration) {
         (self.configuration, patience) = (configuration, 2 * Timeouts(configuration).election)
@@ -24,6 +26,7 @@ struct HashDuties {
     mutating func memberStarted(isFirst: Bool, _ state: MemberState, term: UInt64, now: Int64)
         -> HashReport?
     {
+        if state.appliedTerm == term { inquiry = nil }
         let report = record(state, yieldingAt: isFirst ? now + patience : nil)
         // A member that replays the starts of earlier terms has nothing to add to them.
         return state.appliedTerm == term ? report : nil
@@ -47,6 +50,20 @@ struct HashDuties {
         configuration.serverLog.error(
             "no majority agrees on the store after entry \(index): using the leader's")
         return HashReport(member: configuration.member, index: index, hash: hash)
+    }
+
+    /// A change of leader drops a proposal, and an idle cluster would begin no further round.
+    mutating func proposed(_ report: HashReport, now: Int64) {
+        guard !report.isInquiry else { return inquiry = (report, now + patience) }
+        hashes.expectOwnReport(at: report.index, by: now + patience)
+    }
+
+    /// Returns an inquiry or a report that has not reached the log in time.
+    mutating func lost(now: Int64) -> HashReport? {
+        if let due = inquiry?.dueAt, due <= now { return inquiry.take()?.report }
+        let member = configuration.member
+        return hashes.lostReport(of: member, now: now, next: now + patience)
+            .map { HashReport(member: member, index: $0, hash: $1) }
     }
 
     /// etcd 2.3 takes a report for a SYNC, and has no hash. So only a majority of kvds compares.

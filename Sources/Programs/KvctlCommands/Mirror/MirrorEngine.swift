@@ -23,6 +23,7 @@ struct MirrorEngine: Sendable {
         while !Task.isCancelled {
             do {
                 let pass = try await begin(follows ? .following : .copy)
+                defer { if pass.takeRepeatedWrite() { late.expect() } }
                 let reason = try await withThrowingTaskGroup(of: String?.self) { group -> String? in
                     group.addTask {
                         try await pass.keepAlive()
