@@ -196,7 +196,7 @@ final class MixedCluster {
 
     // MARK: The cluster
 
-    private func status(of n: Int) throws -> (id: String, leader: String?) {
+    func status(of n: Int) throws -> (id: String, leader: String?) {
         let status = try call("maintenance/status", on: n)
         let id = (status["header"] as? JSON)?["member_id"] as? String
         return (id ?? "", status["leader"] as? String)

@@ -145,7 +145,7 @@ struct RepairFromEtcdTests {
         #expect(cluster.sharing(on: 1)?["lastDifference"] == nil)
     }
 
-    @Test func anEtcdThatWasNeverEqualNeitherOverrulesAMajorityNorLosesItsDir() throws {
+    private func disputeMember0() throws {
         let check = cluster.flags.removeLast()
         try cluster.found(count: 3)
         try split(at: 0)
@@ -162,6 +162,21 @@ struct RepairFromEtcdTests {
             }
             #expect(try cluster.keys(on: n) == ["extra", "k"])
         }
+    }
+
+    @Test func theSuccessorOfADisputedEtcdGetsItsState() throws {
+        cluster.flags.insert("--snapshot-count=5", at: 0)
+        try disputeMember0()
+        let old = try cluster.status(of: 0).id
+        try cluster.add(3, asLearner: false, through: 1)
+        try cluster.start(3, asKvd: false)
+        try cluster.processes[3]?.waitForLog("starting local member")
+        try cluster.call("cluster/member/remove", ["ID": old], on: 1, or: "not found")
+        try cluster.processes[3]?.waitForLog("applied snapshot")
+    }
+
+    @Test func anEtcdThatWasNeverEqualNeitherOverrulesAMajorityNorLosesItsDir() throws {
+        try disputeMember0()
         #expect(try cluster.call("maintenance/alarm", on: 0)["alarms"] == nil)
 
         cluster.processes[0]?.stop(SIGTERM)

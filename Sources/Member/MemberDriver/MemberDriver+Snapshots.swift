@@ -291,6 +291,7 @@ extension MemberDriver {
             passToRaft(taken, message)
         case .failure(let error):
             log.error("the snapshot of leader \(message.from) was rejected: \(error)")
+            if engine.isDamaged { repair.failure = "\(error)" }
             needsTurn()
         }
     }

@@ -243,6 +243,12 @@ struct EtcdComparison {
             blindCount = verdict == .pending ? blindCount + 1 : 0
         }
         if blindCount >= 3, check.verdict == .equal { check.verdict = .pending }
+        // A member that replaces the disputed one gets no state while the dispute stands.
+        if verdict == .pending, check.verdict == .unclear, !check.differing.isEmpty,
+            check.differing.allSatisfy({ engine.membership.enrolled($0) == nil })
+        {
+            (check.verdict, check.differing) = (.pending, [])
+        }
         guard verdict != .pending, !isInDoubt else { return nil }
         report(tally, isAccusing: round.hashing != nil)
         check.verdict = verdict

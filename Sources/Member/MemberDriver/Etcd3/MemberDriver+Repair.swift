@@ -21,7 +21,7 @@ struct EtcdRepair {
     fileprivate var attemptCount = 0
     /// nil during an attempt.
     fileprivate var nextAttemptAt: Int64? = .min
-    fileprivate var failure: String?
+    var failure: String?
     private var firstEqual: (revision: Int64, at: Int64)?
 
     /// A repair has helped if the member stays equal over later writes, or for ten seconds.

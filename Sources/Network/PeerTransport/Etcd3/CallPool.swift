@@ -14,6 +14,8 @@ final class CallPool {
     /// An etcd closes a connection that is silent for 5 s.
     private static let idleMax = TimeAmount.seconds(2)
     private static let answerMax = TimeAmount.seconds(5)
+    /// An etcd reads its whole database for a hash.
+    private static let hashingMax = TimeAmount.seconds(120)
 
     private unowned let link: PeerLink
     private var connections: [CallConnection] = []
@@ -36,7 +38,8 @@ final class CallPool {
             first.then(nil)
         }
         for connection in connections {
-            let limit = connection.isIdle ? Self.idleMax : Self.answerMax
+            let busyMax = connection.isHashing ? Self.hashingMax : Self.answerMax
+            let limit = connection.isIdle ? Self.idleMax : busyMax
             guard now - connection.usedAt > limit else { continue }
             // The other calls would wait as long.
             if !connection.isIdle { failWaiting() }
@@ -100,6 +103,7 @@ private final class CallConnection: ChannelInboundHandler {
     private var response: EtcdCall.Response?
     private(set) var usedAt = NIODeadline.now()
     private(set) var isClosed = false
+    private(set) var isHashing = false
 
     /// - Parameter onChange: is called when the connection becomes idle or closed.
     init(_ channel: any Channel, _ url: EndpointURL, onChange: @escaping () -> Void) {
@@ -109,7 +113,7 @@ private final class CallConnection: ChannelInboundHandler {
     var isIdle: Bool { completion == nil && !isClosed }
 
     func send(_ call: EtcdCall, cluster: ClusterID, then: @escaping CallPool.Completion) {
-        (completion, usedAt) = (then, .now())
+        (completion, usedAt, isHashing) = (then, .now(), call.route == .hashKV)
         let headers: HTTPHeaders = [
             "Content-Length": "\(call.body.count)", PeerHeader.cluster: "\(cluster)",
         ]
