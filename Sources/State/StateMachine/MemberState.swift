@@ -532,7 +532,7 @@ package final class MemberState {
         if image.v3.skipsThrough == 0 { findClosure() }
         endedWatches += v2Store.restore(image.store, isContinuation: isContinuation)
         if !isContinuation || image.v3.keys.revision < v3.view.keys.revision { historyNumber += 1 }
-        isV2Used = isV2Used || v2Store.hasTracesOfClients
+        isV2Used = (isContinuation && isV2Used) || v2Store.hasTracesOfClients
         let release = logMode.release
         v3.restore(image.v3)
         history.learn(image.history)

@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import GRPCServer
 internal import StateMachine
 internal import V3Model
@@ -10,7 +11,7 @@ internal import V3Store
 ///     not set       need v2's root while `V2RootGuard` is in force and the key space is unused
 ///     true          are open
 ///
-/// The first key or lease opens it for all callers.
+/// The first key opens it for all callers, and a lease does while it lasts.
 final class KeySpaceGuard {
     private static let services = [
         "/etcdserverpb.KV/", "/etcdserverpb.Watch/", "/etcdserverpb.Lease/", "/v3lockpb.",
@@ -24,8 +25,8 @@ final class KeySpaceGuard {
             + "auth on, or start the members with --enable-v3")
 
     private let root: V2RootGuard
-    /// Spares the calls of a key space in use all further checks.
-    private var wasUsed = false
+    /// The `historyNumber` in which a key was seen. That spares its calls all further checks.
+    private var usedHistory: UInt64?
 
     init(_ root: V2RootGuard) { self.root = root }
 
@@ -50,9 +51,10 @@ final class KeySpaceGuard {
     }
 
     private var isOpen: Bool {
-        if wasUsed { return true }
+        let number = root.v3.engine.historyNumber
+        if usedHistory == number { return true }
         let outline = root.v3.outline
-        wasUsed = outline.revision > 1 || outline.leaseCount > 0
-        return wasUsed || !root.isInForce
+        if outline.revision > 1 { usedHistory = number }
+        return outline.revision > 1 || outline.leaseCount > 0 || !root.isInForce
     }
 }

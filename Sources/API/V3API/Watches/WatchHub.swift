@@ -40,6 +40,8 @@ final class WatchHub {
     /// The versions that the live feed has yet to read. Each but the last precedes a compaction.
     private var versions = Deque<HistoryView>()
     private var catchUps = Deque<CatchUp>()
+    /// These wait for the snapshot that brings the history back.
+    private var parked: [CatchUp] = []
     private var serial: UInt64 = 0
     /// The time at which the next turn was scheduled; nil if none is.
     private var scheduledAt: Int64?
@@ -102,6 +104,10 @@ final class WatchHub {
     /// A repair delivers no history if it has switched v3 off, so the hub looks for one.
     func tick() {
         followRepair()
+        if !parked.isEmpty {
+            catchUps += exchange(&parked, with: [])
+            scheduleTurn()
+        }
         if live.isEmpty, exchange(&isFollowing, with: false) { loop.unfollowV3History() }
     }
 
@@ -234,6 +240,12 @@ final class WatchHub {
         let (feed, receiver) = (catchUp.feed, catchUp.receiver)
         guard feed.historyNumber == loop.engine.historyNumber else {
             lose(feed.dissolve(), of: receiver, compactRevision: newest.revision)
+            return false
+        }
+        // A member that has freed its keys has no history, which is no compaction.
+        if feed.isBetweenRounds, feed.position < newest.compactRevision, loop.engine.view.lacksKeys
+        {
+            parked.append(catchUp)
             return false
         }
         if feed.isBetweenRounds, receiver.isWritable { beginRound(of: catchUp, &turn) }

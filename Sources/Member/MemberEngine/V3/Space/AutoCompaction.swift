@@ -38,6 +38,8 @@ struct AutoCompaction {
         switch retention {
         case .revisions(let count): return revision - count
         case .time(let time):
+            // A repair can lower the revision.
+            if samples.last?.revision ?? 0 > revision { samples.removeAll() }
             if samples.last.map({ now - $0.at >= interval / 10 }) ?? true {
                 samples.append((now, revision))
             }
