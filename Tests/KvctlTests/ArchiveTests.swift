@@ -172,6 +172,13 @@ import Testing
         }
     }
 
+    @Test func theDiscoveryProxysPasswordIsNotShown() throws {
+        let (cluster, _) = try KvctlSession.started(extra: [
+            "--discovery-proxy", "u:S3CRET@127.0.0.1:1",
+        ])
+        #expect(try !cluster.client(0).request("GET", "/debug/vars").text.contains("S3CRET"))
+    }
+
     @Test(arguments: [("gzip < %p > %p.gz", "is not run"), ("rm %p", "removes the files")])
     func aCommandDestroysNoLocalFile(command: String, problem: String) throws {
         let place = try TemporaryDirectory()

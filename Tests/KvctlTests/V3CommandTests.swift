@@ -71,6 +71,8 @@ import Testing
         try expect(
             "kvctl -u root:secret role revoke app --write '/app/*' --curl 2>&1 | grep -c secret",
             "0\n", status: 1)
+        try expect(
+            "kvctl -u root:secret user add x:secret --curl 2>&1 | grep -c secret", "0\n", status: 1)
         try kvctl.write(#"{"key":"/app/b","value":""}"#, to: "file")
         try expect(
             "kvctl -u app:pw import --dry-run file", "", status: 1, errors: "permission denied")

@@ -111,6 +111,13 @@ import TextFormats
         #expect(text.withoutPassword == shown)
     }
 
+    @Test(arguments: [
+        ("u:p@h:1", "u:***@h:1"), ("http://u:p/q@h:1", "http://u:***@h:1"), ("h:1", "h:1"),
+    ])
+    func hidesThePasswordOfAnOddURL(_ text: String, _ shown: String) {
+        #expect(text.withoutPasswordOfURL == shown)
+    }
+
     @Test func faultsHaveExitCodesAndNotes() {
         let line = ConfigurationError(.commandLine, "text", advice: "Do this.")
         #expect(line.exitCode == 2 && line.notes.isEmpty)

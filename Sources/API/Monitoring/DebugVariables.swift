@@ -22,13 +22,14 @@ enum DebugVariables {
         return Document(.ok, .jsonWithCharset, body.bytes)
     }
 
-    /// The archive's command can have credentials.
+    /// Hides the values of the flags that can have credentials.
     private static var publicArguments: [String] {
-        let (words, flag) = (CommandLine.arguments, "-wal-archive-command")
+        let words = CommandLine.arguments
+        let flags = ["-wal-archive-command", "-discovery-proxy", "-discovery-password"]
         return zip([""] + words, words).map { previous, word in
-            if previous.hasSuffix(flag) { return "(hidden)" }
+            if flags.contains(where: previous.hasSuffix) { return "(hidden)" }
             let name = word.prefix { $0 != "=" }
-            return name != word && name.hasSuffix(flag) ? "\(name)=(hidden)" : word
+            return name != word && flags.contains(where: name.hasSuffix) ? "\(name)=(hidden)" : word
         }
     }
 

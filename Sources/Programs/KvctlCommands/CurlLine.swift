@@ -26,7 +26,11 @@ struct CurlLine: Sendable {
         if isV3, request.url.hasSuffix("/auth/authenticate") {
             words += ["--data-raw", #"{"name":"\#(user ?? "")","password":"PASSWORD"}"#]
         } else if let body = request.body, !body.isEmpty {
-            words += ["--data-raw", String(decoding: body, as: UTF8.self)]
+            var text = String(decoding: body, as: UTF8.self)
+            if request.url.contains(isV3 ? "/auth/user/" : "/v2/auth/users/") {
+                text.replace(/"password":"(?:[^"\\]|\\.)+"/, with: #""password":"PASSWORD""#)
+            }
+            words += ["--data-raw", text]
         }
         return (words + destination(request.url)).map(ByteText.shellWord).joined(separator: " ")
     }

@@ -26,7 +26,8 @@ enum DiscoveryFlags {
         // The proxy is only used with a discovery URL.
         let proxy = values.discovery.isEmpty ? "" : values.text("discovery-proxy")
         if !proxy.isEmpty, HTTPProxy(proxy) == nil {
-            let text = "-discovery-proxy \(proxy.withoutPassword) is not the http URL of a proxy"
+            let text =
+                "-discovery-proxy \(proxy.withoutPasswordOfURL) is not the http URL of a proxy"
             faults.append(
                 ConfigurationError(
                     .check, text,
@@ -54,8 +55,9 @@ enum DiscoveryFlags {
         guard !text.isEmpty else { return nil }
         let url: ServiceURL
         do throws(EndpointURLError) { url = try ServiceURL(text) } catch {
+            let problem = "\(error)".replacing(text, with: text.withoutPasswordOfURL)
             return ConfigurationError(
-                .check, "-discovery is not a URL: \(error)", advice: error.advice)
+                .check, "-discovery is not a URL: \(problem)", advice: error.advice)
         }
         guard url.path.isEmpty else { return nil }
         return ConfigurationError(

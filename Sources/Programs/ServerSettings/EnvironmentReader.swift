@@ -89,9 +89,10 @@ enum EnvironmentReader {
 
 extension ConfigurationNote {
     fileprivate static func recognized(_ key: String, _ value: String) -> ConfigurationNote {
-        ConfigurationNote(
-            .info, "flags",
-            "recognized and used environment variable \(key)=\(value.withoutPassword)")
+        var shown = key.contains("_DISCOVERY") ? value.withoutPasswordOfURL : value.withoutPassword
+        if key.hasSuffix("_PASSWORD") || key.hasSuffix("_ARCHIVE_COMMAND") { shown = "(hidden)" }
+        return ConfigurationNote(
+            .info, "flags", "recognized and used environment variable \(key)=\(shown)")
     }
 
     /// `winner` is `flag` or the name of another variable.

@@ -15,4 +15,13 @@ extension String {
         }
         return result + rest
     }
+
+    /// As `withoutPassword` for one URL, which may lack a scheme or be malformed.
+    var withoutPasswordOfURL: String {
+        let start = firstRange(of: "://")?.upperBound ?? startIndex
+        guard let at = self[start...].lastIndex(of: "@"),
+            let colon = self[start..<at].firstIndex(of: ":")
+        else { return self }
+        return self[...colon] + "***" + self[at...]
+    }
 }

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Foundation
 import KVClient
+import StorageIO
 
 extension Kvctl {
     struct Edit: GroupedKeyCommand {
@@ -58,9 +59,9 @@ extension Kvctl {
         }
 
         private func write(_ bytes: [UInt8], to path: String) throws {
-            let isThere = FileManager.default.createFile(
-                atPath: path, contents: Data(bytes), attributes: [.posixPermissions: 0o600])
-            guard isThere else { throw CommandError("cannot write \(path)") }
+            // Foundation would make the file readable by all at first.
+            try? PosixStorage().remove(path)
+            try PosixStorage().open(path, for: .creating).write(bytes, at: 0)
         }
 
         private func edit(_ path: String) async throws -> (status: Int32, saved: [UInt8]) {

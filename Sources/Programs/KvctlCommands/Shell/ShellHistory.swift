@@ -1,5 +1,6 @@
 import DataDirTools
 import Foundation
+import StorageIO
 
 /// The lines that were typed in the shell, without passwords.
 struct ShellHistory {
@@ -24,10 +25,9 @@ struct ShellHistory {
         else { return }
         lines = (lines + [line]).suffix(Self.linesMax)
         guard let path else { return }
-        let data = Data((lines.joined(separator: "\n") + "\n").utf8)
-        // Only the owner may read the file, because values may be secrets.
-        _ = FileManager.default.createFile(
-            atPath: path, contents: data, attributes: [.posixPermissions: 0o600])
+        let bytes = Array((lines.joined(separator: "\n") + "\n").utf8)
+        // Only the owner may read the file from the start, because values may be secrets.
+        try? PosixStorage().open(path, for: .replacing).write(bytes, at: 0)
     }
 
     /// Keeps the names of users, so that the line asks for their passwords when it runs again.
