@@ -71,6 +71,7 @@ package enum Daemon {
                 Heap.restartWithThreadCaches(memoryLimit: configuration.memoryLimit)
             }
             InheritedState.probePriorities()
+            if configuration.isCheckOnly { StopSignals.unblock() }
             machine.resolve = NameWait(isPatient: !configuration.isCheckOnly).address
             InheritedState.withUsualStacks { run(configuration, machine) }
         }

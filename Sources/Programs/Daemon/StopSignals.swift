@@ -53,6 +53,14 @@ enum StopSignals {
         pthread_sigmask(SIG_UNBLOCK, &set, nil)
     }
 
+    /// Lets the next signal end the process, also while the calling thread is blocked.
+    static func unblock() {
+        guard getpid() != 1 else { return }
+        for number in signals { signal(number, SIG_DFL) }
+        var set = makeSet()
+        pthread_sigmask(SIG_UNBLOCK, &set, nil)
+    }
+
     /// Ends the process if a signal came before `watch` was called.
     static func dieIfPending() {
         var pending = sigset_t()
@@ -121,6 +129,7 @@ enum StopSignals {
                 hangup?()
                 sigwait(&set, &received)
             }
+            StopSignals.unblock()
             let name = received == SIGINT ? "interrupt" : "terminated"
             log.notice("received \(name) signal, shutting down...")
             stop(received)

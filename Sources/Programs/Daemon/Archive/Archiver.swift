@@ -105,8 +105,16 @@ final class Archiver: Sendable {
     /// Waits some seconds for the last log, and ends the commands. The next start does the rest.
     func finish() {
         let deadline = MachineClock.monotonicNanoseconds + 5_000_000_000
-        while progress.isBusy || isSendingLog, MachineClock.monotonicNanoseconds < deadline {
+        // The signal that stops this process may have ended the command, too.
+        let (logs, failuresMax) = (senders[.log], (senders[.log]?.failureCount ?? 0) + 1)
+        while progress.isBusy
+            || (logs?.waitingSince != nil && logs?.failureCount ?? 0 <= failuresMax),
+            MachineClock.monotonicNanoseconds < deadline
+        {
             MachineClock.sleep(nanoseconds: 5_000_000)
+        }
+        if logs?.waitingSince != nil {
+            log.warning("the next start sends the archive's last files")
         }
         for sender in senders.values { sender.stop() }
     }
