@@ -30,6 +30,10 @@ extension FrontHandler {
         }
         guard var current, let context else { return }
         if head.status.code >= 500 { noteUnserved() }
+        if let backend = current.backend, current.head.uri.hasPrefix("/v2/keys") {
+            server.keysAnswered(
+                by: backend.url, head.status.code, isWrite: !current.exchange.isRepeatable)
+        }
         self.current = nil
         current.exchange.answered()
         current.status = head.status.code

@@ -31,9 +31,6 @@ final class FrontHandler: ChannelDuplexHandler {
         var sentAt: Int64?
     }
 
-    /// In nanoseconds. A client that leaves sooner, or a sooner error, says nothing about a member.
-    private static let patienceMin: Int64 = 900_000_000
-
     let server: ProxyServer
     private let leftover: DecoderLeftover
     private let isSecure: Bool
@@ -84,7 +81,7 @@ final class FrontHandler: ChannelDuplexHandler {
     /// The client has given up, or the member reports an error.
     func noteUnserved() {
         guard let current, let backend = current.backend, let sentAt = current.sentAt,
-            current.status == 0, server.now - sentAt >= Self.patienceMin, !current.isWatch,
+            current.status == 0, server.now - sentAt >= ProxyServer.patienceMin, !current.isWatch,
             Self.isPrompt(current.head.uri)
         else { return }
         server.leftUnserved(by: backend.url)

@@ -25,6 +25,8 @@ package final class ProxyServer {
     private var own = OwnEndpoints(listening: [])
     let origins: CrossOrigins
     private let hostNames: HostNames
+    /// The member that has begun to refuse requests for v2 keys.
+    private var refusing: (url: EndpointURL, since: Int64)?
     /// This proxy's name in the `Via` header.
     let name: String
     private let startedAt = WallClock.unixNanoseconds
@@ -205,6 +207,9 @@ package final class ProxyServer {
 
     // MARK: - Endpoints
 
+    /// In nanoseconds. A shorter wait or run of errors says nothing about a member.
+    static let patienceMin: Int64 = 900_000_000
+
     var candidates: [EndpointURL] { selector.candidates(now: now) }
 
     var noCandidates: Refusal {
@@ -254,6 +259,16 @@ package final class ProxyServer {
 
     /// A member that is frozen or cut off from its peers still accepts connections.
     func leftUnserved(by url: EndpointURL) { selector.demote(url) }
+
+    /// A member with a fault of its own refuses at once. Any member refuses some requests, so only
+    /// errors without a successful write between them count.
+    func keysAnswered(by url: EndpointURL, _ status: UInt, isWrite: Bool) {
+        if status < 300, isWrite { refusing = nil }
+        guard status >= 500 else { return }
+        let since = refusing?.url == url ? refusing?.since ?? now : now
+        refusing = now - since < Self.patienceMin ? (url, since) : nil
+        if refusing == nil { selector.demote(url) }
+    }
 
     func refused(_ refusal: Refusal, _ method: String) {
         meter.refused(method, refusal.label)

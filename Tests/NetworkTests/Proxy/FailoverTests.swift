@@ -31,6 +31,18 @@ import Testing
         try await proxy.stop()
     }
 
+    @Test func leavesAMemberThatKeepsRefusing() async throws {
+        let full = try await FakeMember.start { _ in
+            .text("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n")
+        }
+        let proxy = try await TestProxy.start([full.url, FakeMember.answering("here").url])
+        try await Poll.until("the next member") {
+            try await proxy.get("/v2/keys/a").hasSuffix("here")
+        }
+        #expect(full.requests.count > 1)
+        try await proxy.stop()
+    }
+
     @Test func leavesAMemberThatTimesOut() async throws {
         let alone = try await FakeMember.start { _ in .nothing }
         let proxy = try await TestProxy.start([alone.url, FakeMember.answering("here").url])
