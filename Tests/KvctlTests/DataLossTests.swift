@@ -329,11 +329,16 @@ import Testing
         #expect(result.output.contains("got one") && result.output.contains("then two"))
     }
 
-    @Test func aBackupWithoutAQuorumSaysSo() throws {
-        let (two, kvctl) = try KvctlSession.started(size: 2, extra: MemberSetup.fastTiming)
-        #expect(try !kvctl.run("kvctl backup b").errors.contains("may lack recent writes"))
+    @Test(arguments: [true, false]) func aBackupWithoutAQuorumSaysSo(servesV2: Bool) throws {
+        let flags = MemberSetup.fastTiming + ["--enable-v2=\(servesV2)"]
+        let (two, kvctl) = try KvctlSession.started(size: 2, extra: flags)
+        let urls = two.setups.map(\.clientURL).joined(separator: ",")
+        #expect(
+            try !kvctl.run("kvctl backup b -e \(urls)").errors.contains("may lack recent writes"))
         two.killNine(1)
-        let result = try kvctl.run("kvctl backup b")
-        #expect(result.status == 0 && result.errors.contains("may lack recent writes"), "\(result)")
+        try waitUntil("the note") {
+            let result = try kvctl.run("kvctl backup b -e \(urls)")
+            return result.status == 0 && result.errors.contains("may lack recent writes")
+        }
     }
 }

@@ -44,7 +44,7 @@ import Testing
         let (here, there) = ("kvctl --api \(api)", "kvctl --api \(api) -e \(Self.url(target))")
         try kvctl.expect("\(here) set /k 0", "")
         let mirror = try follow(
-            "--api \(api) --from \(Self.url(source)) -e \(Self.url(target)) --timeout 1")
+            "--api \(api) --from \(Self.url(source)) -e \(Self.url(target)) --timeout 2")
         defer { withExtendedLifetime(mirror) {} }
         func waitForCopy() throws {
             try waitUntil("the copy", within: .seconds(60)) {
@@ -53,7 +53,9 @@ import Testing
         }
         target.members[0]?.kill(SIGSTOP)
         try kvctl.expect("\(here) set /k 1; \(here) set /k 2", "")
-        try waitUntil("a timeout") { kvctl.read("mirror.err").contains("kvctl: ") }
+        try waitUntil("a timeout", within: .seconds(60)) {
+            kvctl.read("mirror.err").contains("kvctl: ")
+        }
         target.members[0]?.kill(SIGCONT)
         try waitForCopy()
         try kvctl.expect("\(there) set /k 1", "")

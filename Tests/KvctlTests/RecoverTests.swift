@@ -18,6 +18,13 @@ import Testing
         let plan = try kvctl.run("\(recover) \(cluster.folder.path("m3.etcd")) --dry-run")
         #expect(plan.output.contains("No acknowledged write is missing"), "\(plan)")
         cluster.killNine(1)
+        try cluster.start(0)
+        try waitUntil("its status") {
+            (try? cluster.client(0).request("GET", "/v2/status"))?.status == 200
+        }
+        let own = try kvctl.run("kvctl recover \(cluster.folder.path("m2.etcd")) --dry-run")
+        #expect(!own.errors.contains("the quorum is not lost"), "\(own)")
+        cluster.killNine(0)
         #expect(try kvctl.run("\(recover) -y").status == 0)
         try kvctl.expect("\(recover) -y", "", status: 1, errors: "is recovered already")
     }

@@ -32,6 +32,8 @@ package struct Survivor {
     package let membership: Membership
     /// Whether the files have all that the member has acknowledged.
     package let isWhole: Bool
+    /// Whether its member neither votes nor campaigns.
+    package private(set) var isRejoining = false
     package let hasWrongKeys: Bool
     /// The writes at the end of the log that are not known to be committed, without values.
     package let doubtfulWrites: [String]
@@ -78,7 +80,9 @@ package struct Survivor {
             return
         }
         let files = try MemberFiles.find(path, wal: wal, storage: storage)
-        isWhole = try files.notes(storage).isEmpty && source.flaws.isEmpty
+        let notes = try files.notes(storage)
+        isWhole = notes.isEmpty && source.flaws.isEmpty
+        isRejoining = notes.contains(.rejoining)
     }
 
     /// The longer log comes first, because the other lacks acknowledged writes.

@@ -45,9 +45,14 @@ extension Kvctl {
 
         /// Returns a member that reaches a quorum. One that is cut off has old keys.
         private static func current(_ client: KVClient) async -> String? {
-            for endpoint in client.configuration.endpoints
-            where await MemberReport.hasQuorum(endpoint, client) != false {
-                return endpoint
+            guard client.endpoints.count > 1 else { return nil }
+            for endpoint in client.endpoints {
+                var hasQuorum = await MemberReport.hasQuorum(endpoint, client)
+                // The v2 keys are off, or closed to guests.
+                if hasQuorum == nil {
+                    hasQuorum = try? await client.status(of: endpoint).knowsLeader
+                }
+                if hasQuorum != false { return endpoint }
             }
             Console.note("kvctl: no endpoint reaches a quorum, so a backup may lack recent writes")
             return nil

@@ -72,7 +72,7 @@ extension Kvctl {
                 if other.isBetter(than: best) { best = other }
             }
             guard let member = own.membership.enrolled(own.member), !member.name.isEmpty else {
-                guard own.history.origin != .recovered else {
+                guard own.history.origin != .recovered || own.membership.ids != [own.member] else {
                     throw CommandError("\(dataDir) is recovered already. Start its member.")
                 }
                 throw CommandError(

@@ -11,7 +11,6 @@ final class LateWrites: Sendable {
 
     /// Returns when that copy is due.
     func wait(during pass: any MirrorPass) async throws {
-        defer { if pass.takeRepeatedWrite() { expect() } }
         while true {
             if pass.takeRepeatedWrite() { expect() }
             if dueAt.withLock({ $0.map { $0 <= .now } == true && $0.take() != nil }) { return }

@@ -52,7 +52,8 @@ struct MirrorWriter: Sendable {
         if case .put(let node) = change.value, node.isLossy {
             Console.noteLossyCopy(of: change.key)
         }
-        var pause = Duration.milliseconds(50)
+        var (pause, isRepeated) = (Duration.milliseconds(50), false)
+        defer { if isRepeated { sessions.hasRepeatedWrite.store(true, ordering: .relaxed) } }
         while true {
             do throws(MirrorError) {
                 switch change.value {
@@ -70,7 +71,7 @@ struct MirrorWriter: Sendable {
                     return nil
                 case .refused(let reason): throw CommandError("\(change.key): \(reason)")
                 case .unavailable(let reason):
-                    sessions.hasRepeatedWrite.store(true, ordering: .relaxed)
+                    isRepeated = true
                     if pause > .seconds(1) {
                         Console.note("kvctl: waiting for the target: \(reason)")
                     }

@@ -18,7 +18,9 @@ struct SurvivorRow: Sendable {
 
 extension SurvivorRow {
     init(_ files: Survivor) {
-        self.init(member: files.member, source: files.path, end: files.end, isWhole: files.isWhole)
+        self.init(
+            member: files.member, source: files.path, end: files.end, isWhole: files.isWhole,
+            mayVote: !files.isRejoining)
     }
 
     /// An etcd and a kvd before 0.4 tell only how far they have applied.
@@ -67,7 +69,8 @@ struct SurvivorReport {
     /// Throws if the cluster can go on by itself, or if a running survivor has more of its log.
     func checkQuorumIsLost(own: MemberID) throws {
         let running = rows.filter(\.isRunning)
-        let alive = voters.intersection(running.filter(\.mayVote).map(\.member) + [own])
+        let able = (running + rows.filter { $0.member == own }.prefix(1)).filter(\.mayVote)
+        let alive = voters.intersection(able.map(\.member))
         let evidence =
             alive.count >= quorum
             ? "\(alive.count) of \(voters.count) members are available"
