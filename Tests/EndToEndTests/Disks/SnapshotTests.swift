@@ -188,11 +188,7 @@ import Testing
         try put(cluster, on: 0, 0..<300)
         try waitLevel(cluster, 2, with: 0)
         cluster.members[2]?.stop(SIGTERM)
-        let segment = "m3.etcd/member/wal/0000000000000000-0000000000000000.wal"
-        let file = try #require(FileHandle(forUpdatingAtPath: cluster.folder.path(segment)))
-        try file.seek(toOffset: 9000)
-        try file.write(contentsOf: Data(repeating: 0xa5, count: 100))
-        try file.close()
+        try cluster.damageLog(of: 2)
         try cluster.start(2)
         #expect(cluster.members[2]?.wait() == 1)
         let log = cluster.members[2]?.log ?? ""
@@ -246,5 +242,16 @@ import Testing
         try cluster.start(0)
         try cluster.members[0]?.waitReady()
         try check(cluster, on: 0, 0..<400)
+    }
+}
+
+extension KvdCluster {
+    /// Overwrites bytes within the first 300 writes of a member that is stopped.
+    func damageLog(of member: Int) throws {
+        let segment = "m\(member + 1).etcd/member/wal/0000000000000000-0000000000000000.wal"
+        let file = try #require(FileHandle(forUpdatingAtPath: folder.path(segment)))
+        try file.seek(toOffset: 9000)
+        try file.write(contentsOf: Data(repeating: 0xa5, count: 100))
+        try file.close()
     }
 }

@@ -45,11 +45,7 @@ import Testing
         let three = try KvdCluster(size: 3).started()
         for number in 0..<300 { _ = try three.client(0).request("PUT", "/v2/keys/\(number)") }
         three.members[0]?.stop(SIGTERM)
-        let segment = "m1.etcd/member/wal/0000000000000000-0000000000000000.wal"
-        let file = try #require(FileHandle(forUpdatingAtPath: three.folder.path(segment)))
-        try file.seek(toOffset: 9000)
-        try file.write(contentsOf: Data(repeating: 0xa5, count: 100))
-        try file.close()
+        try three.damageLog(of: 0)
         try three.start(0, adding: ["--rejoin", "--force-new-cluster"])
         #expect(try memberCount(of: three, at: 0) == 3)
     }
