@@ -39,27 +39,33 @@ import Testing
         #expect(result.status == 2 && result.errors.contains("same cluster"), "\(result.errors)")
     }
 
-    @Test(arguments: [2, 3]) func aWriteThatIsAppliedLateIsCorrected(api: Int) throws {
+    @Test(arguments: [(2, true), (3, false)])
+    func aWriteThatIsAppliedLateIsCorrected(api: Int, removes: Bool) throws {
         let target = try KvdCluster(size: 1).started()
         let (here, there) = ("kvctl --api \(api)", "kvctl --api \(api) -e \(Self.url(target))")
-        try kvctl.expect("\(here) set /k 0", "")
+        try kvctl.expect("\(here) set /k 0; \(here) set /moved old", "")
         let mirror = try follow(
             "--api \(api) --from \(Self.url(source)) -e \(Self.url(target)) --timeout 2")
         defer { withExtendedLifetime(mirror) {} }
         func waitForCopy() throws {
             try waitUntil("the copy", within: .seconds(60)) {
-                try kvctl.run("\(there) get /k").output == "2\n"
+                try kvctl.run("\(there) get /k").output == (removes ? "" : "2\n")
             }
         }
         target.members[0]?.kill(SIGSTOP)
-        try kvctl.expect("\(here) set /k 1; \(here) set /k 2", "")
+        try kvctl.expect("\(here) set /k 1", "")
         try waitUntil("a timeout", within: .seconds(60)) {
             kvctl.read("mirror.err").contains("kvctl: ")
         }
+        try kvctl.expect(removes ? "\(here) rm /k" : "\(here) set /k 2", "")
         target.members[0]?.kill(SIGCONT)
         try waitForCopy()
-        try kvctl.expect("\(there) set /k 1", "")
+        try kvctl.expect("\(here) set /mark 1", "")
+        try waitUntil("the mirror follows") { try kvctl.run("\(there) get /mark").status == 0 }
+        // A client that has moved writes beside the late write.
+        try kvctl.expect("\(there) set /moved new; \(there) set /k 1", "")
         try waitForCopy()
+        try kvctl.expect("\(there) get /moved", "new\n")
     }
 
     /// The v2 API returns U+FFFD for each byte that is not UTF-8.

@@ -126,7 +126,8 @@ struct MirrorTests {
         try await ends[0].put("k", "v", lease: lease)
         for isRevoked in [false, true] {
             let pass = RevisionPass(
-                source: ends[0], target: ends[1], prefix: "", skipped: SkippedKeys())
+                source: ends[0], target: ends[1], prefix: "", skipped: SkippedKeys(),
+                late: LateWrites())
             try await pass.merge { key, wanted, there in
                 if isRevoked { try await ends[1].revokeLease(lease) }
                 _ = try await pass.put(key, try #require(wanted), over: there)

@@ -102,8 +102,9 @@ extension Kvctl {
                 guard check, error.status == .permissionDenied else { throw error }
             }
             let name = prefix == "" ? "all keys" : prefix.description
-            return MirrorEngine(name: name, prunes: prune) { _ in
-                RevisionPass(source: source, target: target, prefix: prefix, skipped: skipped)
+            return MirrorEngine(name: name, prunes: prune) { _, late in
+                RevisionPass(
+                    source: source, target: target, prefix: prefix, skipped: skipped, late: late)
             }
         }
 
@@ -133,7 +134,7 @@ extension Kvctl {
                 MirrorEngine(name: scope.directory, prunes: prune) {
                     try await TreePass(
                         $0, source: source, target: target, scope: scope, skipped: skipped,
-                        emptied: emptied)
+                        emptied: emptied, late: $1)
                 }
             }
         }

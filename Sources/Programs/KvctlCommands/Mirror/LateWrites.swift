@@ -1,20 +1,36 @@
+import KVClient
 import Synchronization
 
-/// A write that timed out can reach the target after later ones. A further copy then corrects it.
+/// A write that timed out can reach the target after later ones, so its key is copied once more.
+/// Other keys are not, because clients may have moved to the target, and changed them.
 final class LateWrites: Sendable {
+    enum Kind {
+        /// Writes or removes a key.
+        case key
+        case directory
+        case treeRemoval
+    }
+
     /// Longer than a member's request timeout, and the silence after which it closes a link.
     private static let delay = Duration.seconds(15)
 
-    private let dueAt = Mutex<ContinuousClock.Instant?>(nil)
+    private let doubts = Mutex<[ByteString: (dueAt: ContinuousClock.Instant, kinds: Set<Kind>)]>([:]
+    )
 
-    func expect() { dueAt.withLock { $0 = .now + Self.delay } }
+    var isEmpty: Bool { doubts.withLock { $0.isEmpty } }
 
-    /// Returns when that copy is due.
-    func wait(during pass: any MirrorPass) async throws {
-        while true {
-            if pass.takeRepeatedWrite() { expect() }
-            if dueAt.withLock({ $0.map { $0 <= .now } == true && $0.take() != nil }) { return }
-            try await Task.sleep(for: .milliseconds(250))
+    func expect(_ key: ByteString, _ kind: Kind = .key) {
+        doubts.withLock { $0[key] = (.now + Self.delay, ($0[key]?.kinds ?? []).union([kind])) }
+    }
+
+    /// Pauses briefly, and copies the keys that are due.
+    func correctDue(in pass: some MirrorPass) async throws {
+        try await Task.sleep(for: .milliseconds(250))
+        for (key, doubt) in doubts.withLock({ $0.filter { $0.value.dueAt <= .now } }) {
+            let isSettled = try await pass.correct(key, after: doubt.kinds)
+            doubts.withLock { if $0[key]?.dueAt == doubt.dueAt { $0[key] = nil } }
+            // The write of a newer change may have come before the correction.
+            if !isSettled { expect(key) }
         }
     }
 }

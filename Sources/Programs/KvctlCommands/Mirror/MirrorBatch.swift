@@ -20,6 +20,11 @@ struct MirrorBatch: Sendable {
                 ? .remove(isDirectory: isDirectory) : .put(MirroredNode(response.node))
         }
 
+        var kind: LateWrites.Kind {
+            self == .remove(isDirectory: true)
+                ? .treeRemoval : concernsDirectory ? .directory : .key
+        }
+
         var concernsDirectory: Bool {
             switch self {
             case .put(let node), .renew(let node): node.value == nil

@@ -14,7 +14,7 @@ struct MirrorEngine: Sendable {
     let name: String
     /// Whether to remove keys that exist only on the target.
     let prunes: Bool
-    let begin: @Sendable (MirrorPurpose) async throws -> any MirrorPass
+    let begin: @Sendable (MirrorPurpose, LateWrites) async throws -> any MirrorPass
 
     /// - Parameter follows: whether to keep mirroring changes after the copy.
     func run(follows: Bool) async throws {
@@ -22,33 +22,25 @@ struct MirrorEngine: Sendable {
         var hasCopied = false
         while !Task.isCancelled {
             do {
-                let pass = try await begin(follows ? .following : .copy)
-                defer { if pass.takeRepeatedWrite() { late.expect() } }
-                let reason = try await withThrowingTaskGroup(of: String?.self) { group -> String? in
-                    group.addTask {
-                        try await pass.keepAlive()
-                        return nil
-                    }
+                let pass = try await begin(follows ? .following : .copy, late)
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    group.addTask { try await pass.keepAlive() }
                     defer { group.cancelAll() }
                     let position = try await copy(pass, mirrored)
-                    guard follows else { return nil }
+                    guard follows else {
+                        while !late.isEmpty { try await late.correctDue(in: pass) }
+                        return
+                    }
                     hasCopied = true
                     Console.note("\(name): following the changes after \(position)")
-                    group.addTask {
-                        try await pass.follow(recordingIn: mirrored)
-                        return nil
-                    }
-                    group.addTask {
-                        try await late.wait(during: pass)
-                        return "a failed write may have been applied late"
-                    }
-                    return try await group.next() ?? nil
+                    group.addTask { try await pass.follow(recordingIn: mirrored) }
+                    group.addTask { while true { try await late.correctDue(in: pass) } }
+                    try await group.next()
                 }
                 guard follows, !Task.isCancelled else { return }
-                Console.note("\(name): \(reason ?? pass.reasonToCopyAgain); copying again")
+                Console.note("\(name): \(pass.reasonToCopyAgain); copying again")
             } catch  where Self.isPassing(error, hasCopied: hasCopied) {
                 Console.note("kvctl: \(error); copying again")
-                if case .outcomeUnknown? = error as? V3ClientError { late.expect() }
                 try await Task.sleep(for: .seconds(1))
             }
         }
@@ -62,7 +54,7 @@ struct MirrorEngine: Sendable {
                 body(there == nil ? .onlyAtSource : wanted == nil ? .onlyAtTarget : .unequal, key)
             }
         }
-        try await compare(begin(.comparison))
+        try await compare(begin(.comparison, LateWrites()))
     }
 
     /// Returns the source's position that was copied.

@@ -28,8 +28,9 @@ protocol MirrorPass: Sendable {
     /// Keeps the keys from expiring that the source renews. Returns if only a new copy can.
     func keepAlive() async throws
     var reasonToCopyAgain: String { get }
-    /// Returns whether a write was repeated since the last call.
-    func takeRepeatedWrite() -> Bool
+    /// Gives the target the source's present state of a key. Returns false if that has changed
+    /// meanwhile.
+    func correct(_ key: ByteString, after kinds: Set<LateWrites.Kind>) async throws -> Bool
 }
 
 enum MirrorPurpose { case comparison, copy, following }

@@ -7,6 +7,7 @@ struct MirrorWriter: Sendable {
     let skipped: SkippedKeys
     /// Learns each key that could not be renewed, because it has expired on the target.
     let sessions: MirroredSessions
+    let late: LateWrites
 
     private static let parallelMax = 64
 
@@ -53,7 +54,7 @@ struct MirrorWriter: Sendable {
             Console.noteLossyCopy(of: change.key)
         }
         var (pause, isRepeated) = (Duration.milliseconds(50), false)
-        defer { if isRepeated { sessions.hasRepeatedWrite.store(true, ordering: .relaxed) } }
+        defer { if isRepeated || Task.isCancelled { late.expect(change.key, change.value.kind) } }
         while true {
             do throws(MirrorError) {
                 switch change.value {

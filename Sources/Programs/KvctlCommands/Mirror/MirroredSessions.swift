@@ -5,8 +5,6 @@ internal import Synchronization
 final class MirroredSessions: Sendable {
     private let dueAt = Mutex<[ByteString: ContinuousClock.Instant]>([:])
     private let expired = Mutex<[ByteString]>([])
-    /// Set by a write that was repeated, and whose first attempt can still be applied.
-    let hasRepeatedWrite = Atomic(false)
 
     /// Records a key that the target has lost, although the source may still have it.
     func recordExpired(_ key: ByteString) { expired.withLock { $0.append(key) } }

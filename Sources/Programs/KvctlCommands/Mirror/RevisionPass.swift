@@ -15,10 +15,13 @@ final class RevisionPass: MirrorPass {
     private let revision = Atomic<Int64>(0)
     private let unwritten = Mutex<[RevisionWriter.Change]>([])
 
-    init(source: KVClient.V3, target: KVClient.V3, prefix: ByteString, skipped: SkippedKeys) {
+    init(
+        source: KVClient.V3, target: KVClient.V3, prefix: ByteString, skipped: SkippedKeys,
+        late: LateWrites
+    ) {
         (self.source, self.target, self.prefix) = (source, target, prefix)
         leases = MirroredLeases(source: source, target: target)
-        writer = RevisionWriter(target: target, leases: leases, skipped: skipped)
+        writer = RevisionWriter(target: target, leases: leases, skipped: skipped, late: late)
     }
 
     func merge(_ body: (ByteString, Item?, Item?) async throws -> Void) async throws {
@@ -78,8 +81,11 @@ final class RevisionPass: MirrorPass {
 
     func keepAlive() async throws { try await leases.keepAlive() }
 
-    /// A failed write ends this pass.
-    func takeRepeatedWrite() -> Bool { false }
+    func correct(_ key: ByteString, after _: Set<LateWrites.Kind>) async throws -> Bool {
+        let wanted = try await source.get(.key(key)).keyValues.first
+        try await writer.write([(key, wanted)])
+        return try await source.get(.key(key)).keyValues.first == wanted
+    }
 }
 
 /// The keys below a prefix at one revision, one by one.

@@ -10,6 +10,7 @@ struct RevisionWriter: Sendable {
     let target: KVClient.V3
     let leases: MirroredLeases
     let skipped: SkippedKeys
+    let late: LateWrites
 
     /// Below the limits that etcd has by default.
     private static let operationsMax = 100
@@ -40,6 +41,10 @@ struct RevisionWriter: Sendable {
                 isThere ? .put(key, new?.value ?? "", lease: new?.lease) : .delete(.key(key)))
         }
         do throws(V3ClientError) { try await target.transaction(then: operations) } catch {
+            switch error {
+            case .outcomeUnknown, .cancelled: for change in changes { late.expect(change.key) }
+            default: break
+            }
             // The next copy grants the lease again.
             if error.status == .leaseNotFound {
                 throw V3ClientError.unreachable([EndpointFailure("the target", "\(error)")])

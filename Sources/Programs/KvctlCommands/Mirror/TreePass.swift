@@ -30,12 +30,12 @@ final class TreePass: MirrorPass {
 
     init(
         _ purpose: MirrorPurpose, source: KVClient, target: any MirrorTarget, scope: MirrorScope,
-        skipped: SkippedKeys, emptied: EmptiedScopes
+        skipped: SkippedKeys, emptied: EmptiedScopes, late: LateWrites
     ) async throws {
         self.emptied = emptied
         emptied.take(scope)
         (self.purpose, self.source, self.target, self.scope) = (purpose, source, target, scope)
-        writer = MirrorWriter(target: target, skipped: skipped, sessions: sessions)
+        writer = MirrorWriter(target: target, skipped: skipped, sessions: sessions, late: late)
         guard purpose == .following else {
             reading = nil
             return
@@ -77,7 +77,9 @@ final class TreePass: MirrorPass {
             ? try await source.tree(scope.directory, quorum: true)
             : try await patientTree(scope.directory)
         copy.withLock { $0.index = tree.storeIndex }
-        var (wanted, there) = (nodes(from: tree.node), try await targetContents())
+        var (wanted, there) = (
+            nodes([tree.node] + tree.node.descendants), try await targetContents()
+        )
         // The scope's own node counts only if it has a value or a TTL on either side, or is a key
         // that the source has lost.
         let own = ByteString(scope.directory)
@@ -150,8 +152,8 @@ final class TreePass: MirrorPass {
         }
     }
 
-    private func nodes(from root: Node) -> [ByteString: MirroredNode] {
-        let nodes = ([root] + root.descendants).filter { !$0.key.isEmpty }.filter {
+    private func nodes(_ all: [Node]) -> [ByteString: MirroredNode] {
+        let nodes = all.filter { !$0.key.isEmpty }.filter {
             target.hasDirectories || !$0.isDirectory
         }
         return Dictionary(nodes.map { (ByteString($0.key), MirroredNode($0)) }) { $1 }
@@ -219,8 +221,44 @@ final class TreePass: MirrorPass {
         }
     }
 
-    func takeRepeatedWrite() -> Bool {
-        sessions.hasRepeatedWrite.exchange(false, ordering: .relaxed)
+    func correct(_ key: ByteString, after kinds: Set<LateWrites.Kind>) async throws -> Bool {
+        // The source has other bytes in the place of this character.
+        guard !key.description.unicodeScalars.contains("\u{FFFD}") else { return true }
+        let root = try await present(key)
+        do {
+            try await rewrite(key, as: root, after: kinds)
+        } catch is CommandError where purpose == .following {
+            // A pending change turns the key or a parent into a directory, or the reverse.
+        }
+        if kinds.contains(.treeRemoval), let root {
+            emptied.recordRemoval(of: key)
+            for (child, node) in nodes(root.descendants) {
+                writer.late.expect(child, MirrorBatch.Change.put(node).kind)
+            }
+        }
+        guard purpose == .following else { return true }
+        return try await present(key)?.modifiedIndex == root?.modifiedIndex
+    }
+
+    private func rewrite(_ key: ByteString, as root: Node?, after kinds: Set<LateWrites.Kind>)
+        async throws
+    {
+        if kinds.contains(.directory), root?.isDirectory != true, target.hasDirectories {
+            try await writer.write([(key, .remove(isDirectory: true))])
+        } else if kinds.contains(.key), root == nil || root?.isDirectory == true {
+            // The target refuses this if it has the directory.
+            try? await writer.write([(key, .remove(isDirectory: false))])
+        }
+        if let root { try await put(nodes([root])) }
+    }
+
+    private func present(_ key: ByteString) async throws -> Node? {
+        do {
+            let root = try await patientTree(key.description).node
+            return root.modifiedIndex == 0 ? nil : root
+        } catch let error as KVClientError where error.code == .notADirectory {
+            return nil
+        }
     }
 
     /// Reads the tree, retrying while the source is unreachable.
