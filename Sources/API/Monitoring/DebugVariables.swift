@@ -25,7 +25,9 @@ enum DebugVariables {
     /// Hides the values of the flags that can have credentials.
     private static var publicArguments: [String] {
         let words = CommandLine.arguments
-        let flags = ["-wal-archive-command", "-discovery-proxy", "-discovery-password"]
+        let flags = [
+            "-wal-archive-command", "-discovery-proxy", "-discovery-password", "-discovery-user",
+        ]
         return zip([""] + words, words).map { previous, word in
             if flags.contains(where: previous.hasSuffix) { return "(hidden)" }
             let name = word.prefix { $0 != "=" }

@@ -165,13 +165,13 @@ extension KVClient {
 }
 
 extension KVClient {
-    /// Streams a large response from the first member that provides it.
-    package func download(_ path: String, from preferred: String? = nil) async throws(KVClientError)
+    /// Streams a large response from `only`, or from the first member that provides it.
+    package func download(_ path: String, from only: String? = nil) async throws(KVClientError)
         -> HTTPStream
     {
-        if let preferred { members.prefer(preferred) }
+        let endpoints = if let only { [only] } else { await candidates() }
         var failures: [EndpointFailure] = []
-        for endpoint in await candidates() {
+        for endpoint in endpoints {
             let answer: HTTPAnswer
             do throws(TransportError) {
                 let stream = try await transport.open(

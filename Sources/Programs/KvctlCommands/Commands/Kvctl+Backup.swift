@@ -24,7 +24,7 @@ extension Kvctl {
                 throw CommandError.usage("\(file) is not a regular file. Specify a file name.")
             }
             let client = try connection.forAdministration.client()
-            let stream = try await client.download("/v2/admin/backup", from: Self.current(client))
+            let stream = try await Self.download(from: client)
             let pending = try PendingFile(file, suffix: ".part", storage: storage)
             defer { pending.discard() }
             var count = 0
@@ -43,19 +43,24 @@ extension Kvctl {
             Console.note("\(file): \(count) bytes")
         }
 
-        /// Returns a member that reaches a quorum. One that is cut off has old keys.
-        private static func current(_ client: KVClient) async -> String? {
-            guard client.endpoints.count > 1 else { return nil }
-            for endpoint in client.endpoints {
-                var hasQuorum = await MemberReport.hasQuorum(endpoint, client)
-                // The v2 keys are off, or closed to guests.
-                if hasQuorum == nil {
-                    hasQuorum = try? await client.status(of: endpoint).knowsLeader
-                }
-                if hasQuorum != false { return endpoint }
+        /// Prefers members that reach a quorum. One that is cut off has old keys.
+        private static func download(from client: KVClient) async throws -> HTTPStream {
+            let path = "/v2/admin/backup"
+            for endpoint in client.endpoints where await hasQuorum(endpoint, client) {
+                do throws(KVClientError) {
+                    return try await client.download(path, from: endpoint)
+                } catch { guard case .unreachable = error else { throw error } }
             }
-            Console.note("kvctl: no endpoint reaches a quorum, so a backup may lack recent writes")
-            return nil
+            let stream = try await client.download(path)
+            Console.note(
+                "kvctl: no member with a quorum gave the backup, so it may lack recent writes")
+            return stream
+        }
+
+        private static func hasQuorum(_ endpoint: String, _ client: KVClient) async -> Bool {
+            if let known = await MemberReport.hasQuorum(endpoint, client) { return known }
+            // The v2 keys are off, or closed to guests.
+            return (try? await client.status(of: endpoint).knowsLeader) != false
         }
 
         /// A gateway can end a response properly although the member has not.

@@ -28,6 +28,7 @@ struct ShellHistory {
         let bytes = Array((lines.joined(separator: "\n") + "\n").utf8)
         // Only the owner may read the file from the start, because values may be secrets.
         try? PosixStorage().open(path, for: .replacing).write(bytes, at: 0)
+        if (try? PosixStorage().kind(of: path)) == .file { chmod(path, 0o600) }
     }
 
     /// Keeps the names of users, so that the line asks for their passwords when it runs again.

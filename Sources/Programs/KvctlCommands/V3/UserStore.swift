@@ -97,8 +97,9 @@ private struct V3Users: UserStore {
     private func change(_ role: String, read: [String], write: [String], to isAllowed: Bool)
         async throws
     {
-        let present = try await v3.permissions(of: role)
         for pattern in Set(read + write).sorted() {
+            // Each grant can change their order.
+            let present = try await v3.permissions(of: role)
             let shown = present.first { Self.pattern($0.keys) == pattern }?.keys
             let keys: KVClient.V3.Keys =
                 shown
