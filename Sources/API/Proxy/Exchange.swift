@@ -52,9 +52,10 @@ struct Exchange {
     /// Whether the whole request was received.
     private(set) var hasEnded = false
 
-    init(method: String, keptBytesMax: Int) {
+    /// - Parameter isRange: the request is a read of v3, whose method is POST.
+    init(method: String, keptBytesMax: Int, isRange: Bool = false) {
         self.method = method
-        isRepeatable = method == "GET" || method == "HEAD"
+        isRepeatable = method == "GET" || method == "HEAD" || isRange
         self.keptBytesMax = keptBytesMax
     }
 

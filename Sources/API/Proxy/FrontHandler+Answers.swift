@@ -30,9 +30,16 @@ extension FrontHandler {
         }
         guard var current, let context else { return }
         if head.status.code >= 500 { noteUnserved() }
-        if let backend = current.backend, current.head.uri.hasPrefix("/v2/keys") {
-            server.keysAnswered(
-                by: backend.url, head.status.code, isWrite: !current.exchange.isRepeatable)
+        let uri = current.head.uri
+        if let backend = current.backend,
+            uri.hasPrefix("/v2/keys") || (uri.hasPrefix("/v3") && uri.contains("/kv/"))
+        {
+            // A transaction may only read.
+            let isWrite =
+                uri.hasPrefix("/v2")
+                ? !current.exchange.isRepeatable
+                : ["/put", "/deleterange"].contains(where: uri.hasSuffix)
+            server.keysAnswered(by: backend.url, head.status.code, isWrite: isWrite)
         }
         self.current = nil
         current.exchange.answered()

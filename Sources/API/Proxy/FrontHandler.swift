@@ -31,6 +31,9 @@ final class FrontHandler: ChannelDuplexHandler {
         var sentAt: Int64?
     }
 
+    /// A request up to this size is never cut. The connections limit their number.
+    private static let smallBytes = 16 << 10
+
     let server: ProxyServer
     private let leftover: DecoderLeftover
     private let isSecure: Bool
@@ -49,6 +52,10 @@ final class FrontHandler: ChannelDuplexHandler {
     var resetsOnClose = false
     var hasInputEnded = false
     private var partsInRead = 0
+    /// The parsed bytes of the requests that are not answered yet.
+    private var parsedBytes = 0
+    /// This connection's share of `ProxyServer.requestBytes`.
+    private var chargedBytes = 0
     var timeouts: ConnectionTimeouts
 
     init(_ server: ProxyServer, _ leftover: DecoderLeftover, isSecure: Bool) {
@@ -75,6 +82,7 @@ final class FrontHandler: ChannelDuplexHandler {
         current?.backend?.abandon()
         current = nil
         queue.removeAll()
+        chargeRequests()
         server.remove(self)
     }
 
@@ -93,12 +101,27 @@ final class FrontHandler: ChannelDuplexHandler {
             || (target.hasPrefix("/v3") && (target.contains("/kv/") || target.contains("/lease/")))
     }
 
+    /// Whether a member waits without a limit, until the client hangs up.
+    private static func isEndless(_ target: String) -> Bool {
+        guard target.hasPrefix("/v3") else { return target.contains("wait=true") }
+        return ["/watch", "/lock/lock", "/campaign", "/observe"].contains(where: target.hasSuffix)
+    }
+
     // MARK: - From the client
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         partsInRead += 1
         leftover.partsCount += 1
-        queue.append(unwrapInboundIn(data))
+        let part = unwrapInboundIn(data)
+        switch part {
+        case .head(let head):
+            parsedBytes += head.headers.reduce(head.uri.utf8.count) {
+                $0 + $1.name.utf8.count + $1.value.utf8.count
+            }
+        case .body(let bytes): parsedBytes += bytes.readableBytes
+        case .end: break
+        }
+        queue.append(part)
         processQueue()
     }
 
@@ -109,6 +132,19 @@ final class FrontHandler: ChannelDuplexHandler {
         partsInRead = 0
         current?.backend?.flush()
         context.flush()
+        chargeRequests()
+        let isReceiving = leftover.heldBytes > 0 || !isBetweenRequests
+        if isReceiving, chargedBytes > Self.smallBytes, server.hasTooManyRequestBytes {
+            server.cutSender(self)
+        }
+    }
+
+    /// The decoder has two copies of an unfinished head. Only a part of a long body is kept.
+    private func chargeRequests() {
+        if current == nil, queue.isEmpty { parsedBytes = 0 }
+        let kept = min(parsedBytes, server.keptBytesMax + server.configuration.port.headerBytesMax)
+        let bytes = context == nil ? 0 : kept + 2 * leftover.heldBytes
+        server.requestBytes += bytes - exchange(&chargedBytes, with: bytes)
     }
 
     /// Whether no request is partially received.
@@ -120,6 +156,7 @@ final class FrontHandler: ChannelDuplexHandler {
     func resumeRequests() {
         processQueue()
         refuseIfDue()
+        chargeRequests()
         resumeReading()
     }
 
@@ -245,11 +282,12 @@ final class FrontHandler: ChannelDuplexHandler {
         Current(
             head: head,
             exchange: Exchange(
-                method: head.method.rawValue, keptBytesMax: server.keptBytesMax),
+                method: head.method.rawValue, keptBytesMax: server.keptBytesMax,
+                isRange: head.uri.hasPrefix("/v3") && head.uri.hasSuffix("/kv/range")),
             framing: ForwardedHead.Framing(
                 isHead: head.method == .HEAD, isHTTP10: head.version.minor == 0,
                 keepsAlive: keepsAlive),
-            startedAt: server.now, isWatch: head.uri.contains("wait=true"))
+            startedAt: server.now, isWatch: Self.isEndless(head.uri))
     }
 
     private func begin(_ head: HTTPRequestHead) {

@@ -22,7 +22,8 @@ package struct ProxyConfiguration: Sendable {
     /// Limits and timeouts for clients, as on a member's port. `connectionsMax` also limits the
     /// connections to members.
     package var port = ConnectionLimits()
-    /// The memory for responses that clients have not read, or nil for no limit.
+    /// The memory for responses that clients have not read, or nil for no limit. Requests have the
+    /// same amount again.
     package var unreadBytesMax: Int?
     /// TLS for the members' client and peer ports, which use the same files, as in etcd.
     package var security = TransportSecurity()

@@ -25,8 +25,8 @@ package final class ProxyServer {
     private var own = OwnEndpoints(listening: [])
     let origins: CrossOrigins
     private let hostNames: HostNames
-    /// The member that has begun to refuse requests for v2 keys.
-    private var refusing: (url: EndpointURL, since: Int64)?
+    /// The member that has begun to refuse requests for keys.
+    private var refusing: (url: EndpointURL, since: Int64, last: Int64)?
     /// This proxy's name in the `Via` header.
     let name: String
     private let startedAt = WallClock.unixNanoseconds
@@ -34,6 +34,8 @@ package final class ProxyServer {
 
     private var connections: [ObjectIdentifier: FrontHandler] = [:]
     private var slowReaders: SlowReaders?
+    /// The memory of the requests that are not answered yet.
+    var requestBytes = 0
     private var idleCheck: RepeatedTask?
     private(set) var isStopping = false
     private var stopped: EventLoopPromise<Void>?
@@ -180,6 +182,17 @@ package final class ProxyServer {
         )
     }
 
+    var hasTooManyRequestBytes: Bool { requestBytes > configuration.unreadBytesMax ?? .max }
+
+    func cutSender(_ connection: FrontHandler) {
+        log.warning(
+            """
+            closed a client's connection: unfinished requests take too much memory. Look for slow \
+            clients with large requests, or raise the memory limit
+            """)
+        connection.reset()
+    }
+
     func wrote(_ bytes: Int, to connection: FrontHandler) {
         for reader in slowReaders?.wrote(bytes, to: connection) ?? [] {
             meter.cutReaders += 1
@@ -209,6 +222,8 @@ package final class ProxyServer {
 
     /// In nanoseconds. A shorter wait or run of errors says nothing about a member.
     static let patienceMin: Int64 = 900_000_000
+    /// A failed read after a longer time begins a new run.
+    private static let refusalGapMax: Int64 = 60_000_000_000
 
     var candidates: [EndpointURL] { selector.candidates(now: now) }
 
@@ -264,9 +279,13 @@ package final class ProxyServer {
     /// errors without a successful write between them count.
     func keysAnswered(by url: EndpointURL, _ status: UInt, isWrite: Bool) {
         if status < 300, isWrite { refusing = nil }
-        guard status >= 500 else { return }
-        let since = refusing?.url == url ? refusing?.since ?? now : now
-        refusing = now - since < Self.patienceMin ? (url, since) : nil
+        // With 429, v3 refuses writes at a member's limits.
+        guard status >= 500 || (status == 429 && isWrite) else { return }
+        let run = refusing.flatMap {
+            $0.url == url && (isWrite || now - $0.last < Self.refusalGapMax) ? $0 : nil
+        }
+        let since = run?.since ?? now
+        refusing = now - since < Self.patienceMin ? (url, since, now) : nil
         if refusing == nil { selector.demote(url) }
     }
 

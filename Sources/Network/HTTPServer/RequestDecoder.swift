@@ -67,6 +67,7 @@ package struct RequestDecoder: ByteToMessageDecoder {
         // NIO's limits omit empty lines, blanks, and the bytes after a request for an upgrade.
         let heldBytes =
             buffer.readableBytes + (headBegun?.readableBytes ?? 0) + (escaped?.readableBytes ?? 0)
+        leftover.heldBytes = heldBytes
         guard heldBytes <= limits.maxHeaderListSize + Self.framingBytesMax else {
             throw HTTPParserError.headerOverflow
         }
@@ -183,6 +184,8 @@ extension ByteBuffer? {
 package final class DecoderLeftover {
     /// The bytes at which the decoder failed.
     fileprivate(set) var bytes: ByteBuffer?
+    /// The size of the unfinished head.
+    package fileprivate(set) var heldBytes = 0
     /// The connection has received bytes.
     private var hadBytes = false
     /// The number of parts that have reached the next handler.

@@ -31,13 +31,14 @@ import Testing
         try await proxy.stop()
     }
 
-    @Test func leavesAMemberThatKeepsRefusing() async throws {
+    @Test(arguments: ["/v2/keys/a", "/v3/kv/range"])
+    func leavesAMemberThatKeepsRefusing(path: String) async throws {
         let full = try await FakeMember.start { _ in
             .text("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n")
         }
         let proxy = try await TestProxy.start([full.url, FakeMember.answering("here").url])
         try await Poll.until("the next member") {
-            try await proxy.get("/v2/keys/a").hasSuffix("here")
+            try await proxy.get(path).hasSuffix("here")
         }
         #expect(full.requests.count > 1)
         try await proxy.stop()
@@ -68,6 +69,48 @@ import Testing
             await client.close()
             return !member.requests.isEmpty
         }
+        try await proxy.stop()
+    }
+
+    private static func post(_ path: String) -> String {
+        "POST \(path) HTTP/1.1\r\nHost: h\r\nConnection: close\r\nContent-Length: 2\r\n\r\n{}"
+    }
+
+    @Test func staysWithAMemberWhoseLockIsGivenUp() async throws {
+        let waiting = try await FakeMember.start { _ in .nothing }
+        let proxy = try await TestProxy.start([waiting.url, FakeMember.answering("here").url])
+        for count in 1...3 {
+            let client = try await proxy.client()
+            try await client.send(Self.post("/v3/lock/lock"))
+            try await Poll.until("the request") { waiting.requests.count == count }
+            try await client.endOutput()
+            try await client.waitForEnd()
+        }
+        try await proxy.stop()
+    }
+
+    @Test func cutsUnfinishedHeadsAtItsMemoryLimit() async throws {
+        let proxy = try await TestProxy.start([FakeMember.answering("here").url]) {
+            $0.unreadBytesMax = 300_000
+        }
+        let path = "/v2/keys/" + String(repeating: "a", count: 100_000)
+        let clients = [try await proxy.client(), try await proxy.client()]
+        for client in clients { try await client.send("GET \(path)") }
+        try await Poll.until("a cut") { clients.contains(where: \.isClosed) }
+        for client in clients { await client.close() }
+        // Closed connections and answered requests give their memory back.
+        for _ in 0..<10 {
+            try await Poll.until("a response") {
+                (try? await proxy.get(path))?.hasSuffix("here") == true
+            }
+        }
+        try await proxy.stop()
+    }
+
+    @Test func repeatsAnUnansweredRange() async throws {
+        let deaf = try await FakeMember.start { _ in .close }
+        let proxy = try await TestProxy.start([deaf.url, FakeMember.answering("here").url])
+        #expect(try await proxy.ask(Self.post("/v3/kv/range")).hasSuffix("here"))
         try await proxy.stop()
     }
 
