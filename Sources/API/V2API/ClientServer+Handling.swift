@@ -76,7 +76,7 @@ extension ClientServer {
         case _ where method == .OPTIONS: return .answer(Answer(.ok, nil))
         case .endpoint(.members, let target):
             current.kind = .members
-            return members(request, target, ticket: ticket)
+            return members(request, target, ticket: ticket, isReadable: isReadable)
         case .endpoint(.auth(let page), let target):
             current.kind = .auth
             return auth(page, request, target, ticket: ticket, isReadable: isReadable)

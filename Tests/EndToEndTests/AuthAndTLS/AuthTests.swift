@@ -43,7 +43,8 @@ import Testing
         }
     }
 
-    @Test func aDeletedRootChangesNothingThroughAMemberThatLags() throws {
+    @Test(arguments: ["/v2/auth/enable", "/v2/members/1234"])
+    func aDeletedRootChangesNothingThroughAMemberThatLags(path: String) throws {
         let (cluster, proxy) = (try KvdCluster(size: 3), try PeerProxy())
         defer { proxy.stop() }
         for n in 0..<3 { try cluster.setups[n].advertise(proxy, as: n) }
@@ -66,7 +67,7 @@ import Testing
         proxy.set([Link(from: 1, to: 0): held, Link(from: 2, to: 0): held])
         try change("DELETE", "/v2/auth/users/ann", as: "root:p", on: 1, cluster)
         let late = try cluster.client(0)
-        let head = "DELETE /v2/auth/enable HTTP/1.1\r\nHost: h\r\n\(header("ann:p"))\r\n"
+        let head = "DELETE \(path) HTTP/1.1\r\nHost: h\r\n\(header("ann:p"))\r\n"
         try late.send(Array(head.utf8))
         #expect(try get("/", as: "ann:p", of: 0, cluster) == 200)
         proxy.set([:])

@@ -41,7 +41,10 @@ extension ClientServer {
         guard engine.isReadable() || !engine.view.v3.isOn else { return waitForStore(ticket) }
         guard users.isEnabled else { return nil }
         let check = checkRoot(of: users, request, ticket)
-        if case .isRoot = check { return nil }
+        if case .isRoot(let root) = check {
+            gate.user = root.name
+            return nil
+        }
         if check == .waits { return .waitsForCheck }
         refreshGate()
         if case .on = gate.mode { return checkRootOfV2(request, ticket: ticket) }

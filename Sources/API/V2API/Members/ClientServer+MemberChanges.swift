@@ -1,3 +1,5 @@
+internal import V3Store
+internal import StateMachine
 internal import ClientPort
 internal import Addresses
 internal import Cluster
@@ -15,18 +17,29 @@ internal import TextFormats
 /// The request itself is checked here, in the reference's order. Checks against the current members
 /// follow when the conf change is applied, on all members alike.
 extension ClientServer {
-    /// - Parameter rest: the path after `/v2/members`.
+    /// - Parameters:
+    ///   - rest: the path after `/v2/members`.
+    ///   - isCurrent: whether the request has waited for a linearizable read. A member that lags
+    ///     may not know that the caller is root no longer.
     func changeMembers(
-        _ request: ClientRequest, _ rest: UnsafeRawBufferPointer, ticket: Ticket
+        _ request: ClientRequest, _ rest: UnsafeRawBufferPointer, ticket: Ticket, isCurrent: Bool
     ) -> Handling {
         if let instead = checkRoot(request, ticket: ticket) { return instead }
         do throws(MemberRequestError) {
             let change = try conf(request, rest)
+            guard isCurrent || !hasAuth else {
+                engine.readLinearizably(ticket: ticket)
+                return .waitsToRead()
+            }
             engine.propose(change, isForced: isForced(request), ticket: ticket)
             return .proposed
         } catch {
             return .answer(answer(to: error))
         }
+    }
+
+    private var hasAuth: Bool {
+        if case .on = gate.mode { true } else { engine.v3Outline.users.isEnabled }
     }
 
     private func conf(
@@ -41,8 +54,10 @@ extension ClientServer {
                 kind: .add, member: member.id, context: MemberJSON.context(member))
         case .PUT:
             let id = try memberID(rest)
-            let member = Member(id: id, peerURLs: try peerURLs(request).map(\.description))
-            return ConfChange(kind: .update, member: id, context: MemberJSON.context(member))
+            var member = Member(id: id, peerURLs: try peerURLs(request).map(\.description))
+            // An older etcd would list the learner as a voter otherwise.
+            member.isEtcdLearner = engine.membership.isEtcdLearner(id)
+            return ConfChange(kind: .update, member: id, context: MemberJSON.record(member))
         case .DELETE: return ConfChange(kind: .remove, member: try memberID(rest))
         default: preconditionFailure("the route table takes no other method")
         }

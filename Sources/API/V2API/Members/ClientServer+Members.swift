@@ -10,11 +10,11 @@ internal import StateMachine
 /// The members of the cluster, and their version. Source: `reference/client-api.md` §8 and §10.
 extension ClientServer {
     func members(
-        _ request: ClientRequest, _ target: RequestTarget, ticket: Ticket
+        _ request: ClientRequest, _ target: RequestTarget, ticket: Ticket, isReadable: Bool
     ) -> Handling {
         let rest = UnsafeRawBufferPointer(rebasing: target.path["/v2/members".utf8.count...])
         guard request.head.method != .GET else { return .answer(listing(rest)) }
-        return changeMembers(request, rest, ticket: ticket)
+        return changeMembers(request, rest, ticket: ticket, isCurrent: isReadable)
     }
 
     private func listing(_ rest: UnsafeRawBufferPointer) -> Answer {
