@@ -209,6 +209,34 @@ private func basic(_ credentials: String) -> String {
         }
     }
 
+    /// The transfer may have taken longer than a token lives.
+    @Test func aMemberHonoursNoLoginOfASnapshot() throws {
+        let (cluster, clients) = try start(3, ["--snapshot-count", "20"])
+        try waitUntil("the first write, which needs all") { (try? clients[0].write("a")) != nil }
+        try clients[0].enableAuth()
+        cluster.members[2]?.kill(SIGSTOP)
+        try waitUntil("a login without that member") { (try? clients[0].logIn("app")) != nil }
+        // Refused writes make the log larger than its part in memory, and than a snapshot.
+        let value = [UInt8](repeating: 1, count: 200_000)
+        let refused = PutRequest(key: Array("/app/a".utf8), value: value, lease: 1)
+        for _ in 0..<200 {
+            #expect(throws: V3Error.self) {
+                let _: PutResponse = try clients[0].call("/etcdserverpb.KV/Put", refused)
+            }
+        }
+        let token = try clients[0].logIn("app")
+        for _ in 0..<100 { try clients[0].write("/app/a") }
+        cluster.members[2]?.kill(SIGCONT)
+        let client = try GRPCClient(port: cluster.clientPorts[2])
+        try waitUntil("it honours a new token of another member") {
+            client.metadata["token"] = try? clients[0].logIn("app")
+            return (try? client.read("/app/a")) != nil
+        }
+        try #require(cluster.members[2]?.log.contains("now that of the leader's") == true)
+        client.metadata["token"] = token
+        #expect(throws: V3Error.invalidAuthToken) { try client.read("/app/a") }
+    }
+
     @Test func aWebTokenIsBoundToTheRevisionOfTheUsers() throws {
         let folder = try TemporaryDirectory()
         let keys = try TestAuthority("ca", in: folder.path("ca")).issue("jwt", isRSA: true)

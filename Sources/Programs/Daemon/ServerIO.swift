@@ -10,6 +10,7 @@ import RaftModel
 import Storage
 import StorageIO
 import PeerTransport
+import V3API
 
 /// Threads, files and sockets for a server's `MemberDriver`. Used on the engine's event loop.
 final class ServerIO: MemberIO {
@@ -24,6 +25,7 @@ final class ServerIO: MemberIO {
         var metrics: LiveMetrics
         var archive: LiveArchive?
         var etcds: EtcdPeers
+        var authenticator: Authenticator
     }
 
     var parts: Parts?
@@ -159,7 +161,9 @@ final class ServerIO: MemberIO {
         switch event {
         case .snapshotSaved(let saved): statistics.note(saved)
         case .snapshotFailed(let error): statistics.note(error)
-        case .logHandedOver, .snapshotInstalled, .logRead, .stateIsVoid, .rejoined: break
+        case .snapshotInstalled:
+            if driver?.engine.state.usesV3 == true { parts?.authenticator.fellBehind() }
+        case .logHandedOver, .logRead, .stateIsVoid, .rejoined: break
         }
     }
 }

@@ -19,6 +19,7 @@ package final class Authenticator: Sendable {
     package let lifetimeSeconds: Int64
     package let passwords: PasswordChecker
     let ages: Mutex<TokenAges>
+    private let lapses = Atomic(0)
 
     package init(
         tokens: Tokens = .simple, lifetimeSeconds: Int64 = 300,
@@ -39,9 +40,15 @@ package final class Authenticator: Sendable {
         ages.withLock { $0.caughtUp(appliedIndex: appliedIndex) }
     }
 
-    /// The member has had no leader for a whole lifetime, so it may have missed logins that have
-    /// expired.
-    package func fellBehind() { ages.withLock { $0.fellBehind() } }
+    /// The member has had no leader for a whole lifetime, or has installed a snapshot. It may now
+    /// learn of logins that have expired.
+    package func fellBehind() {
+        ages.withLock { $0.fellBehind() }
+        lapses.add(1, ordering: .relaxed)
+    }
+
+    /// The calls of `fellBehind` so far.
+    var lapseCount: Int { lapses.load(ordering: .relaxed) }
 
     /// This member has given out the token of a login, so it knows its age.
     package func issued(_ login: Login, now: Int64) { ages.withLock { $0.renew(login, at: now) } }
