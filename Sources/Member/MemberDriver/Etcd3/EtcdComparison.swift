@@ -56,6 +56,9 @@ struct EtcdComparison {
         schedule = HashSchedule(interval: interval.inNanoseconds)
     }
 
+    /// The time in which a member finds its difference: two hashes, and a reserve.
+    var detectionMax: Int64 { 3 * min(schedule.interval, .max / 3) }
+
     private var others: [Member] {
         engine.membership.listed.filter { $0.id != engine.memberID && !$0.clientURLs.isEmpty }
     }

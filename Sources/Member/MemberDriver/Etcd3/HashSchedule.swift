@@ -4,7 +4,7 @@ struct HashSchedule {
     /// Hashing takes at most this part of the time, unless the interval demands more.
     private static let restFactor: Int64 = 50
 
-    private let interval: Int64
+    let interval: Int64
     private var last: (revision: Int64?, at: Int64, duration: Int64)?
     private var suspectedAt: Int64?
 

@@ -9,10 +9,7 @@ import StorageIO
 
 /// The progress of a repair from an etcd. Times are monotonic nanoseconds.
 struct EtcdRepair {
-    /// So many repairs in a row that do not help end the member.
-    static let countMax = 3
-
-    fileprivate var count = 0
+    fileprivate var attempts = RepairAttempts()
     fileprivate var difference: EtcdComparison.Difference?
     /// The state is given up when this member no longer hands over.
     fileprivate var isHandingOver = false
@@ -29,7 +26,30 @@ struct EtcdRepair {
         guard check.verdict == .equal else { return firstEqual = nil }
         let first = firstEqual ?? (check.revision, now)
         firstEqual = first
-        if check.revision > first.revision || now - first.at > 10_000_000_000 { count = 0 }
+        if check.revision > first.revision || now - first.at > 10_000_000_000 {
+            attempts = RepairAttempts()
+        }
+    }
+}
+
+/// The repairs in a row that have not helped. Times are monotonic nanoseconds.
+struct RepairAttempts {
+    /// More of them end the member.
+    static let countMax = 3
+
+    private var count = 0
+    private var firstAt: Int64?
+
+    var isEmpty: Bool { firstAt == nil }
+    var areUsedUp: Bool { count > Self.countMax }
+
+    /// A kvd that leads can send a state with the same mistake, until it finds that and hands over.
+    ///
+    /// - Parameter leadersDelay: how long such a leader may need; 0 if an etcd leads.
+    mutating func add(leadersDelay: Int64, now: Int64) {
+        let first = firstAt ?? now
+        firstAt = first
+        if now - first >= leadersDelay { count += 1 }
     }
 }
 
@@ -80,11 +100,13 @@ extension MemberDriver {
         repair.isHandingOver = false
         guard !engine.needsStateTransfer else { return }
         engine.stateDiffers()
-        repair.count += 1
-        if repair.count > EtcdRepair.countMax {
-            giveUp(for: .keepsDiffering(repairCount: EtcdRepair.countMax))
+        let isFirst = repair.attempts.isEmpty
+        let delay = isEtcd3(engine.leader) ? 0 : comparison.detectionMax
+        repair.attempts.add(leadersDelay: delay, now: io.clocks.monotonic)
+        if repair.attempts.areUsedUp {
+            giveUp(for: .keepsDiffering(repairCount: RepairAttempts.countMax))
         }
-        guard repair.count == 1, let text = repair.difference?.text else { return }
+        guard isFirst, let text = repair.difference?.text else { return }
         let (files, image, createdAt) = (files, engine.state.image(), io.clocks.wall)
         io.run(.takeSnapshot) {
             Result { try files.keepEvidence(text, image, createdAt: createdAt) }
@@ -103,7 +125,11 @@ extension MemberDriver {
         if repair.base == nil, !engine.state.lacksKeys {
             repair.base = engine.state.imageWithoutV3Keys()
         }
-        guard let base = repair.base, let source = nextSource() else { return }
+        guard let base = repair.base else { return }
+        guard let source = nextSource() else {
+            repair.failure = "no etcd that has shown the difference is reachable: start one"
+            return
+        }
         (repair.nextAttemptAt, repair.attemptCount) = (nil, repair.attemptCount + 1)
         log.notice("fetching the state of member \(source.id)")
         let database = files.incoming.takeDatabase(base.metadata)
