@@ -102,6 +102,25 @@ import V3Store
         #expect(versions.isSuperset(of: (2...11).map { $0 }))
     }
 
+    /// Each grant has a few bytes in the log, and sorts all permissions of its role.
+    @Test func grantsToALargeRoleShareTheTurn() throws {
+        let (cluster, leader) = try filled()
+        func grant(_ number: UInt8) -> V3Command {
+            let permission = Permission(permType: .read, key: [number], rangeEnd: [])
+            return .auth(.roleGrantPermission(.init(name: "r", perm: permission)))
+        }
+        cluster.run(.auth(.roleAdd(.init(name: "r"))), on: leader)
+        for number in 1...30 as ClosedRange<UInt8> { cluster.run(grant(number), on: leader) }
+        for number in 31...40 as ClosedRange<UInt8> {
+            _ = cluster.submit(grant(number), on: leader)
+        }
+        var revisions: Set<UInt64> = []
+        _ = finish(cluster, on: leader) {
+            revisions.insert(cluster[leader].state.v3.view.users.revision)
+        }
+        #expect(revisions.count >= 10)
+    }
+
     /// Keepalives wait for it, and a stream does not read more than a thousand of them.
     @Test func itsTimeDoesNotCountAgainstLeases() throws {
         let (cluster, leader) = try filled()

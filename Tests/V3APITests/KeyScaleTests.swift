@@ -96,6 +96,36 @@ import V3Model
         #expect(try others.next().watchID == 4000)
     }
 
+    /// Each watcher has more events than a batch keeps.
+    @Test func aLargeDeletionCostsAWatcherOnlyItsEvents() throws {
+        let (one, many) = (try KeysCluster().keys, try KeysCluster().keys)
+        let (parts, count) = ((0..<100).map { "k\(100 + $0)/" }, 520)
+        func cost(_ keys: KeysClient, watching prefixes: [String]) throws -> Duration {
+            for part in parts { try keys.fill(part, count: count) }
+            let watches = try keys.watches()
+            for prefix in prefixes { try watches.create(WatchCreateRequest(prefix: prefix)) }
+            return try keys.cost {
+                _ = try keys.delete(prefix: "k")
+                let events = try watches.events(parts.count * count)
+                #expect(Set(events.map(\.kv.key)).count == parts.count * count)
+            }
+        }
+        #expect(try cost(many, watching: parts) < cost(one, watching: ["k"]) * 3)
+    }
+
+    @Test func watchersOfOneDeletionKeepFewOfItsEvents() throws {
+        let server = try KeysCluster()
+        let (keys, watchers) = (server.keys, 8000)
+        try keys.fill("k", count: 500)
+        let watches = try keys.watches()
+        for _ in 0..<watchers { try watches.create(WatchCreateRequest(prefix: "k")) }
+        let before = try server.residentBytes()
+        _ = try keys.delete(prefix: "k")
+        // The first response follows the whole round.
+        #expect(try watches.events(500).count == 500)
+        #expect(try server.residentBytes() - before < 50 << 20 || isSanitized)
+    }
+
     /// `YieldTests` has the writes beside watchers that are behind.
     @Test func aCompactionSlowsNoWrite() throws {
         let (quiet, keys) = (try KeysCluster().keys, try KeysCluster().keys)

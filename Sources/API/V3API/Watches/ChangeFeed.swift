@@ -21,6 +21,8 @@ final class ChangeFeed {
         var hasFullBatch = false
 
         var isLongEnough: Bool { hasFullBatch || size >= 1 << 17 }
+        /// One revision can match so many watchers that their events do not fit into the memory.
+        var keptMax: Int { size < 1 << 19 ? EventBatch.keptMax : 4 }
     }
 
     /// An event adds this to the size of a round, and a match adds 1.
@@ -122,7 +124,8 @@ final class ChangeFeed {
 
     /// Returns the number of watchers of the event's key.
     private func match(_ event: WatchEvent, _ scan: inout Scan) -> Int {
-        let (revision, view) = (scan.revision, scan.view)
+        let (revision, view, keptMax) = (scan.revision, scan.view, scan.keptMax)
+        let remainingCount = scan.cursor.remainingCount + 1
         var (count, hasFullBatch) = (0, scan.hasFullBatch)
         event.kv.withKey { key in
             index.forEach(containing: key) { watcher in
@@ -131,12 +134,12 @@ final class ChangeFeed {
                     return
                 }
                 if watcher.batch == nil {
-                    watcher.batch = EventBatch(revision: revision)
+                    watcher.batch = EventBatch(revision: revision, remainingCount: remainingCount)
                     matched.append(watcher)
                 }
                 watcher.batch?.append(
                     wanted, revision: revision, of: view,
-                    fragmentBytesMax: watcher.fragmentBytesMax)
+                    fragmentBytesMax: watcher.fragmentBytesMax, keptMax: keptMax)
                 if watcher.batch?.isFull == true { hasFullBatch = true }
             }
         }

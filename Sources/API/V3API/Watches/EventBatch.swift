@@ -12,14 +12,16 @@ struct EventBatch {
     private static let field = 11
     /// The field `type` of an event with the value DELETE.
     private static let deletionKind: [UInt8] = [0x08, 1]
-    private static let keptMax = 512
+    static let keptMax = 512
     private static let bytesWanted = 256 << 10
 
     let firstRevision: Int64
     private(set) var lastRevision: Int64
     /// nil if there are too many.
     private(set) var events: [WatchEvent]? = []
-    /// Stands at the first revision, if the events are not kept.
+    /// The history's events from this batch's first on.
+    private let remainingCount: Int
+    /// Stands at the first event, if the events are not kept.
     private var history: ChangeCursor?
     /// Each fragment but the last: the encoded size of its events, and the last revision that is
     /// complete with it.
@@ -27,7 +29,9 @@ struct EventBatch {
     /// The encoded size of the events in the last fragment.
     private var lastBytes = 0
 
-    init(revision: Int64) { (firstRevision, lastRevision) = (revision, revision) }
+    init(revision: Int64, remainingCount: Int) {
+        (firstRevision, lastRevision, self.remainingCount) = (revision, revision, remainingCount)
+    }
 
     /// Whether the batch is worth a response of its own, and should get no further revision.
     var isFull: Bool { isLarge || (events?.count ?? 0) >= Self.keptMax / 2 }
@@ -40,7 +44,8 @@ struct EventBatch {
     }
 
     mutating func append(
-        _ event: WatchEvent, revision: Int64, of view: HistoryView, fragmentBytesMax: Int
+        _ event: WatchEvent, revision: Int64, of view: HistoryView, fragmentBytesMax: Int,
+        keptMax: Int
     ) {
         lastRevision = revision
         let size = WireSize.bytesField(Self.field, count: event.encodedSize)
@@ -49,8 +54,8 @@ struct EventBatch {
             lastBytes = 0
         }
         lastBytes += size
-        if events?.count == Self.keptMax {
-            (events, history) = (nil, view.changes(from: firstRevision))
+        if events?.count ?? 0 >= keptMax {
+            (events, history) = (nil, view.changes(last: remainingCount))
         }
         events?.append(event)
     }

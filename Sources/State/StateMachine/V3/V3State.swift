@@ -52,6 +52,9 @@ package final class V3State {
         return sharedLog.release.map(LogMode.shared) ?? (isShareable ? .awaitingPeers : .imported)
     }
 
+    /// The searches of the present entry's check of leases.
+    private var searchCount = 0
+
     var alarmKinds: Set<AlarmType> { Set(store.view.alarms.map(\.alarm)) }
 
     /// See `EtcdAlarmEffect`.
@@ -71,6 +74,7 @@ package final class V3State {
     /// call must bring the same entry.
     func apply(_ entry: V3Entry, index: UInt64, budget: inout Int) -> CommandResult? {
         guard budget > 0 else { return nil }
+        defer { chargeSearches(to: &budget) }
         newest = nil
         do throws(V3Error) {
             if !isWithinCommand {
@@ -94,6 +98,7 @@ package final class V3State {
     func apply(_ entry: PlainWriteEntry, budget: inout Int) -> CommandResult? {
         let write = entry.write
         guard budget > 0 else { return nil }
+        defer { chargeSearches(to: &budget) }
         if users.isEnabled {
             // In a shared log, etcd's release decides on the rights.
             guard mode.isOwn, let caller = entry.caller,
@@ -111,7 +116,14 @@ package final class V3State {
     }
 
     private func firstKey(ofLease id: Int64, from start: [UInt8]) -> [UInt8]? {
-        store.view.firstKey(ofLease: id, from: start)
+        searchCount += 1
+        return store.view.firstKey(ofLease: id, from: start)
+    }
+
+    /// The usual check of a lease has two searches, which are free. It can have one for each
+    /// permission.
+    private func chargeSearches(to budget: inout Int) {
+        budget -= max(0, exchange(&searchCount, with: 0) - 2)
     }
 
     var hasGarbage: Bool { garbage != nil || store.hasGarbage }
@@ -123,7 +135,7 @@ package final class V3State {
     {
         switch command {
         case .auth(let command):
-            try users.apply(
+            budget -= try users.apply(
                 command, index: index, sortsAsEtcd: mode.release?.isExact ?? !mode.isOwn)
         case .other: break
         case .compaction(let request):

@@ -67,8 +67,11 @@ package struct UserTable: Sendable {
     /// - Parameters:
     ///   - index: of the command's entry in the log.
     ///   - sortsAsEtcd: for an entry that etcds apply, too. Otherwise permissions keep their order.
+    ///
+    /// - Returns: the number of permissions, roles and users that it has visited, roughly.
+    @discardableResult
     package mutating func apply(_ command: AuthCommand, index: UInt64, sortsAsEtcd: Bool = false)
-        throws(V3Error)
+        throws(V3Error) -> Int
     {
         let rules = ChangeRules(isEnabled: isEnabled, index: index, sortsAsEtcd: sortsAsEtcd)
         let change = try rules.change(for: command, content.accounts)
@@ -85,9 +88,12 @@ package struct UserTable: Sendable {
         case .user(let name, let account):
             content.accounts.setUser(name, to: account)
             revision &+= 1
+            return account?.user.roles.count ?? 0
         case .role(let name, let role):
             content.accounts.setRole(name, to: role)
             revision &+= 1
+            return (role?.keyPermission.count ?? 0) + content.accounts.users.count
         }
+        return 0
     }
 }

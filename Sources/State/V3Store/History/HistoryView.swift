@@ -12,4 +12,9 @@ package struct HistoryView: Sendable {
     package func changes(from revision: Int64) -> ChangeCursor {
         ChangeCursor(history, at: history.position(after: max(revision, 1) - 1))
     }
+
+    /// Starts where a cursor of this view had `count` events left.
+    package func changes(last count: Int) -> ChangeCursor {
+        ChangeCursor(history, at: history.end - count)
+    }
 }

@@ -15,7 +15,7 @@ enum PlantedDifference: CaseIterable {
         case .extraWrite: _ = try? store.apply(.put(PutRequest(key: Array("planted".utf8))))
         case .skippedWrite: store.restore((try? Self.beforeLastWrite(old.keys)) ?? old.keys)
         case .extraRole:
-            try? users.apply(.roleAdd(.init(name: "planted")), index: state.appliedIndex)
+            _ = try? users.apply(.roleAdd(.init(name: "planted")), index: state.appliedIndex)
         case .wrongPermission:
             var roles = users.roles
             if !roles.isEmpty { roles[0].keyPermission = [Permission(key: [1])] }
