@@ -1,11 +1,11 @@
 import Cluster
-import MemberDriver
 import V2Store
 import RaftModel
 import StateMachine
 import StorageIO
 import Testing
 
+@testable import MemberDriver
 @testable import MemberEngine
 
 @Suite struct EngineSnapshotTests {
@@ -58,6 +58,20 @@ import Testing
         let ticket = cluster.put("/after", "x", on: follower)
         cluster.settle()
         #expect(cluster.answer(ticket, on: follower)?.isApplied == true)
+    }
+
+    @Test func aSnapshotWithoutItsMessageIsFreed() throws {
+        let (cluster, leader) = try startedWithShortLog()
+        let follower = (leader + 1) % 3
+        cluster.crash(follower)
+        fill(cluster, on: leader, 0..<200, bytes: 10)
+        cluster.lostKinds = [.snapshot]
+        cluster.restart(follower)
+        let incoming = try #require(cluster.members[follower].driver?.files.incoming)
+        try #require(cluster.tick(until: { incoming.hasArrived }))
+        cluster.lostKinds = []
+        try #require(cluster.tick(until: { cluster.value(of: "/k199", on: follower) != nil }))
+        #expect(cluster.tick(until: { !incoming.hasArrived }))
     }
 
     /// The quorum needs the follower, so no later entry is applied that would cause a new snapshot.

@@ -1,6 +1,7 @@
 /// Threads, locks, clocks, the heap, and the random numbers of tests and simulations.
 ///
 ///     MachineClock, WallClock       time since boot, monotonic time, time of day
+///     ClosureSlot                   a callback that threads share
 ///     WorkerThread, SerialWorker    a thread; a thread that runs jobs in order
 ///     WorkerPool, JobQueue          threads that share the jobs of one owner
 ///     SideThread                    runs a rare job, also at the thread limit

@@ -182,6 +182,16 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
         }
     }
 
+    var hasArrived: Bool { state.withLock { !$0.arrived.isEmpty || !$0.arrivedDatabases.isEmpty } }
+
+    /// Frees the snapshots whose messages will not come. Blocks.
+    func dropArrived() {
+        let (_, databases) = state.withLock {
+            (exchange(&$0.arrived, with: []), exchange(&$0.arrivedDatabases, with: []))
+        }
+        for database in databases { database.abandon() }
+    }
+
     /// Removes and returns a snapshot that has arrived as a file.
     func takeArrived(_ metadata: SnapshotMetadata) -> ArrivedSnapshot? {
         state.withLock { state in

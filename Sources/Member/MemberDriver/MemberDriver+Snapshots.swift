@@ -233,6 +233,19 @@ extension MemberDriver {
         passToRaft(state, message)
     }
 
+    /// The check of a history can drop the message of a snapshot that is loaded already.
+    func dropUnannouncedSnapshots() {
+        let (incoming, now) = (files.incoming, io.clocks.monotonic)
+        let isWaiting = incoming.hasArrived && !historyNote.isHolding
+        unannouncedSince = isWaiting ? unannouncedSince ?? now : nil
+        guard now - (unannouncedSince ?? now) > 10_000_000_000 else { return }
+        unannouncedSince = nil
+        io.run(.upkeep) {
+            incoming.dropArrived()
+        } then: { _ in
+        }
+    }
+
     private func drop(_ message: Message) {
         log.error("dropped a snapshot message of \(message.from): no state came with it")
     }

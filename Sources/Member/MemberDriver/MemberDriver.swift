@@ -59,6 +59,7 @@ package final class MemberDriver<IO: MemberIO> {
     var volume = VolumeWatch()
     /// Counts the snapshots of etcd leaders, to recognize the latest.
     var importCount = 0
+    var unannouncedSince: Int64?
 
     // MARK: Peers
 
@@ -161,6 +162,7 @@ package final class MemberDriver<IO: MemberIO> {
         if isBesideEtcd3 { tickBesideEtcds() }
         checkThatKeysCanReturn()
         if files.incoming.isArriving { files.incoming.share(engine.state.readView) }
+        dropUnannouncedSnapshots()
         noteAppliedIndex()
         needsTurn()
     }

@@ -86,8 +86,3 @@ package enum Method {
 /// Appends the next bytes of a message to the buffer: some tens of kilobytes, or fewer while the
 /// call `isShortOfMemory`. Returns false with the last piece.
 package typealias MessagePieces = (inout ByteBuffer, _ isShortOfMemory: Bool) -> Bool
-
-extension Call {
-    /// A call with a connection of its own ends with that connection's timeout.
-    package func limitStall() {}
-}

@@ -4,6 +4,7 @@ import Glibc
 import Logging
 import Monitoring
 import NIOCore
+import Platform
 import ServerSettings
 import Sockets
 import StorageIO

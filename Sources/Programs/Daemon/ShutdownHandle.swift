@@ -1,3 +1,5 @@
+import Platform
+
 /// The server that a signal stops. Before it exists, a signal ends the process at once. With
 /// discovery that may take long.
 final class ShutdownHandle: Sendable {

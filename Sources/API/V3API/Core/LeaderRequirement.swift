@@ -11,6 +11,7 @@ final class LeaderRequirement: V3Service {
     /// Some may have ended.
     private var calls: [any Call] = []
     private var purgeAtCount = 0
+    private var purgedAt: Int64 = 0
     private var leaderlessSince: Int64?
 
     init(_ v3: V3Loop) { self.v3 = v3 }
@@ -18,14 +19,21 @@ final class LeaderRequirement: V3Service {
     var methods: [String: Method] { [:] }
 
     func add(_ call: any Call) {
-        if calls.count >= purgeAtCount {
-            calls.removeAll { !$0.isOpen }
-            purgeAtCount = 2 * calls.count + 16
-        }
+        if calls.count >= purgeAtCount { purge() }
         calls.append(call)
     }
 
+    private func purge() {
+        calls.removeAll { !$0.isOpen }
+        purgeAtCount = 2 * calls.count + 16
+    }
+
     func tick(now: Int64) {
+        // An ended call keeps its share of the request memory.
+        if now - purgedAt >= 1_000_000_000 {
+            purgedAt = now
+            purge()
+        }
         leaderlessSince = v3.engine.leader == .none ? leaderlessSince ?? now : nil
         guard let leaderlessSince else { return }
         let timing = v3.member.configuration

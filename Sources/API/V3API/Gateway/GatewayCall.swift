@@ -29,6 +29,7 @@ final class GatewayCall: Call, MountedResponder {
     var mayCommit = false
     var presence = CallerPresence()
     private(set) var isOpen = true
+    private(set) var isStallLimited = false
     var isReadingPaused = false {
         didSet { if oldValue, !isReadingPaused, requests != nil { response.requestTurn() } }
     }
@@ -127,6 +128,8 @@ final class GatewayCall: Call, MountedResponder {
         if isOpen { enqueue(QueuedMessage(size: size, pieces: pieces)) }
     }
 
+    func limitStall() { isStallLimited = !isWritable }
+
     private func enqueue(_ message: QueuedMessage) {
         queue.append(message)
         wasUnwritable = true
@@ -161,6 +164,7 @@ final class GatewayCall: Call, MountedResponder {
         updateCharge()
         guard queue.isEmpty else { return }
         if let status = status.take() { return writer.finish(status) }
+        if isWritable { isStallLimited = false }
         if isWritable, exchange(&wasUnwritable, with: false) { handler?.becameWritable() }
         deliverRequests()
     }

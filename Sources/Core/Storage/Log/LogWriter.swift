@@ -34,7 +34,7 @@ public final class LogWriter<IO: FileStorage>: Sendable {
     let onFailure: @Sendable (WALError) -> Void
     let onEvent: @Sendable (LogEvent) -> Void
     private let thread = Mutex<WorkerThread?>(nil)
-    let onReleaseFailure = Mutex<@Sendable (StorageError) -> Void>({ _ in })
+    let onReleaseFailure = ClosureSlot<@Sendable (StorageError) -> Void>()
 
     /// Starts the thread, which takes over `wal` and `voteRecord`. A new term or vote is durable in
     /// both before `onDurable` reports it.
@@ -63,7 +63,7 @@ public final class LogWriter<IO: FileStorage>: Sendable {
 
     /// Tells `body` why released segments remain. The next release tries again.
     package func reportReleaseFailures(to body: @escaping @Sendable (StorageError) -> Void) {
-        onReleaseFailure.withLock { $0 = body }
+        onReleaseFailure.set(body)
     }
 
     /// Queues a batch. Costs a lock, and a system call if the thread sleeps.

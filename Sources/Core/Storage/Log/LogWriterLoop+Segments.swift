@@ -96,7 +96,7 @@ extension LogWriterLoop {
     private func handle(_ outcome: SegmentRelease<IO>.Outcome) {
         reportUnarchived(outcome)
         wal.released(outcome)
-        if let error = outcome.error { writer.onReleaseFailure.withLock { $0(error) } }
+        if let error = outcome.error { writer.onReleaseFailure.closure?(error) }
         let recycledCount = outcome.gone.count { $0.recycledPath != nil }
         writer.statistics.withLock { metrics in
             metrics.recycledCount += UInt64(recycledCount)

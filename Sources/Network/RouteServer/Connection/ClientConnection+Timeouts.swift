@@ -26,7 +26,7 @@ extension ClientConnection {
         }
         // Bytes in the kernel's buffers are not counted. A watcher may be behind up to its limit.
         let queued = queuedBytes
-        let isWatcher = hasWatch || mounted?.isEndless == true
+        let isWatcher = hasWatch || mounted?.mayStall == true
         guard queued > (isWatcher ? service.settings.unsentBytesMax : 0) else {
             return timeouts.isTaking()
         }

@@ -40,6 +40,8 @@ package protocol MountedResponder: AnyObject {
     /// Whether the response may wait for events without end. A client that closes its sending side
     /// has then hung up, and a client that reads nothing is not cut.
     var isEndless: Bool { get }
+    /// Whether such a client is cut nevertheless, because the response holds much memory.
+    var isStallLimited: Bool { get }
 
     /// Follows `MountedResponse.requestTurn`, and a response that has room again.
     func resume()

@@ -100,6 +100,7 @@ package final class MountedResponse {
     // MARK: - From the connection
 
     var isEndless: Bool { responder?.isEndless == true }
+    var mayStall: Bool { isEndless && responder?.isStallLimited == false }
 
     /// Called when unsent bytes may have left.
     func checkRoom() {

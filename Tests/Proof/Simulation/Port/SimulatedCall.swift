@@ -32,7 +32,7 @@ final class SimulatedCall: Call {
 
     deinit { if isCounted { census.endedCount -= 1 } }
 
-    /// The server lets go of the streams that require a leader only when more of them come.
+    /// The server lets go of the streams that require a leader only once a second.
     private var isCounted: Bool { !isOpen && !metadata.requiresLeader }
 
     // MARK: The server's side
@@ -55,6 +55,8 @@ final class SimulatedCall: Call {
         responses.append(pieces)
         unreadBytes += size
     }
+
+    func limitStall() {}
 
     func finish(_ status: CallStatus) {
         guard isOpen else { return }
