@@ -122,6 +122,21 @@ import Testing
         let removal = propose(ConfChange(kind: .remove, member: MemberID(91)), on: leader, cluster)
         #expect(cluster.tick(until: { cluster.effect(removal, on: leader) != nil }))
         #expect(cluster.effect(gone, on: leader) != nil && cluster.effect(kept, on: leader) != nil)
+        // Its attributes come late.
+        var attributes = Request(
+            method: .put, path: Array(StorePath.attributes(MemberID(91)).utf8),
+            value: Array("{}".utf8))
+        attributes.id = 0xe7cd
+        let late = Entry(data: attributes.encoded())
+        cluster[leader].receive([
+            Message(.propose, to: cluster.ids[leader], from: MemberID(91), entries: [late])
+        ])
+        cluster.tick()
+        #expect(!cluster.members[leader].entries.contains { $0.data == late.data })
+        // An earlier kvd has appended them.
+        attributes.withView {
+            cluster[leader].propose(Proposal(.v2($0)), ticket: cluster.nextTicket())
+        }
         for _ in 0..<20 { #expect(writes(cluster, on: leader)) }
         let before = cluster[leader].membership
         #expect(before.learners.map(\.id) == [MemberID(90)])

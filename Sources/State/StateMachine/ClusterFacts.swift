@@ -13,7 +13,8 @@ struct ClusterFacts {
         var removed: Set<MemberID> = []
         for id in Self.ids(below: StorePath.removedMembers, tree) { removed.insert(id) }
         var members: [Member] = []
-        for id in Self.ids(below: StorePath.members, tree) where !removed.contains(id) {
+        for id in Self.ids(below: StorePath.members, tree)
+        where !removed.contains(id) && !Self.isOnlyPublished(id, tree) {
             members.append(Self.member(id, tree))
         }
         membership = Membership(members, removed: removed)
@@ -26,6 +27,12 @@ struct ClusterFacts {
         version = Self.value(at: StorePath.version, tree).flatMap {
             SemanticVersion(String(decoding: $0, as: UTF8.self))
         }
+    }
+
+    /// A learner's attributes can follow its removal in the log, and make it no member.
+    private static func isOnlyPublished(_ id: MemberID, _ tree: Tree) -> Bool {
+        node(at: StorePath.raftAttributes(id), tree) == nil
+            && node(at: StorePath.learner(id), tree) != nil
     }
 
     private static func member(_ id: MemberID, _ tree: Tree) -> Member {

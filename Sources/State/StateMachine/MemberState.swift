@@ -535,6 +535,7 @@ package final class MemberState {
         isV2Used = (isContinuation && isV2Used) || v2Store.hasTracesOfClients
         let release = logMode.release
         v3.restore(image.v3)
+        etcdReplay.stateReplaced()
         history.learn(image.history)
         termMarks.restoredSnapshot(term: image.term)
         mayBeAtTermStart = true

@@ -77,9 +77,9 @@ struct Learners {
     /// and follow it in the log.
     mutating func holdPublications(in message: inout Message, _ membership: Membership) {
         message.entries.removeAll { entry in
-            guard let (member, id) = ClusterCommand.publication(in: entry),
-                membership.learner(member)?.isEtcdLearner == false
-            else { return false }
+            guard let (member, id) = ClusterCommand.publication(in: entry) else { return false }
+            guard !membership.removed.contains(member) else { return true }
+            guard membership.learner(member)?.isEtcdLearner == false else { return false }
             earlyPublications[member] = QueuedCommand(id: id, entry: entry)
             return true
         }

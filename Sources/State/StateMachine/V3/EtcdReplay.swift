@@ -31,6 +31,8 @@ package struct EtcdReplay: Sendable {
     /// The flags by which entries are applied.
     func flags(of log: SharedLog) -> SharedLog.Flags { log.flags ?? ownFlags }
 
+    mutating func stateReplaced() { last = nil }
+
     /// Returns the first doubts since the last call.
     package mutating func takeDoubts() -> [EtcdDoubt] { exchange(&doubts, with: []) }
 
