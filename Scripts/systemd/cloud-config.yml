@@ -26,5 +26,7 @@ coreos:
         Environment=ETCD_NAME=%m
         ExecStart=/opt/bin/kvd
         Restart=on-failure
+        RestartPreventExitStatus=0
+        KillMode=mixed
         RestartSec=10s
         LimitNOFILE=65536
