@@ -21,9 +21,21 @@ struct DatabasePlaceholderTests {
             """
             up --compatibility etcd2; down; rm default.etcd/member/mode
             snap=default.etcd/member/snap
-            up; test ! -e $snap/db; etcdctl put k v
-            for try in {1..600}; do ls $snap/{db,*.ksnap} &>/dev/null && break; sleep 0.1; done
-            ls $snap/{db,*.ksnap}
+            saved() {
+                for try in {1..600}; do ls $snap/{db,*.ksnap} &>/dev/null && break; sleep 0.1; done
+                ls $snap/{db,*.ksnap}
+            }
+            up; test ! -e $snap/db; etcdctl put k v; saved
+            down; rm $snap/*.ksnap; up; saved
+            """)
+    }
+
+    @Test func aFailedRestoreGivesNoEmptyStore() throws {
+        try ScriptedHost.expect(
+            """
+            up; head -c 100000 /dev/urandom | base64 | etcdctl put k; etcdctl snapshot save s; down
+            if (ulimit -f 8; etcdutl snapshot restore s --data-dir new); then false; fi
+            refused 'interrupted restore' kvd --data-dir new
             """)
     }
 

@@ -63,6 +63,17 @@ struct ReadErrorTests {
             """)
     }
 
+    @Test func aReadErrorEndsARestoreWithoutAGuess() throws {
+        try ScriptedHost.expect(
+            """
+            up --logger zap; down
+            \(failing("*default.etcd/member/mode", with: EIO, period: 1000))
+            refused 'mode' $wrapper kvd-dump restore default.etcd --to new --name default \\
+                --initial-cluster default=http://localhost:2380
+            test ! -e new/member/mode
+            """)
+    }
+
     /// The database shows whether etcd had auth.
     @Test func damageToEtcdsDatabaseDoesNotOpenV2() throws {
         try ScriptedHost.expect(

@@ -99,6 +99,7 @@ package struct MemberStart<Disk: FileStorage> {
     package static func checkNoMemberLived(
         in path: String, walPath: String, storage: Disk, otherSigns: [String] = []
     ) throws(RecoveryError) {
+        try RestoreNote(in: "\(path)/member", storage: storage).checkIsAbsent()
         let signs = try RecoveryError.disk { () throws(StorageError) -> [String] in
             var signs: [String] = []
             if try storage.kind(of: "\(path)/member/snap") == .directory {

@@ -8,7 +8,7 @@ package struct ModeFile<IO: FileStorage>: Sendable {
     package let path: String
     private let storage: IO
 
-    /// - Parameter folder: `member` or `proxy` in a data dir.
+    /// - Parameter folder: `member`, `member/snap` or `proxy` in a data dir.
     package init(in folder: String, storage: IO) {
         (path, self.storage) = ("\(folder)/mode", storage)
     }
@@ -16,7 +16,7 @@ package struct ModeFile<IO: FileStorage>: Sendable {
     private static var strict: EtcdMode.Record { EtcdMode.Record(rules: .etcd3) }
 
     /// A file that cannot be read counts as etcd 3's rules, because damage must let no caller in.
-    package var record: EtcdMode.Record { recalled.record }
+    private var record: EtcdMode.Record { recalled.record }
 
     /// `isGuess` is set if a system call has failed. Such a record must not be saved.
     package var recalled: (record: EtcdMode.Record, isGuess: Bool) {
@@ -27,7 +27,8 @@ package struct ModeFile<IO: FileStorage>: Sendable {
         }
     }
 
-    private func read() throws(StorageError) -> EtcdMode.Record {
+    /// Counts damage as etcd 3's rules, too.
+    package func read() throws(StorageError) -> EtcdMode.Record {
         guard try storage.kind(of: path) != nil else {
             // This empty file is the record's earlier form.
             let isFormer = try storage.kind(of: "\(parentPath(of: path))/ETCD3") != nil

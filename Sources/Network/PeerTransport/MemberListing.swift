@@ -6,7 +6,9 @@ package struct MemberListing: Sendable {
     package let cluster: ClusterID
     package let members: [Member]
     /// nil for an etcd, and for a kvd before 0.4.0.
-    package let mode: EtcdMode.Record?
+    package let mode: EtcdMode.Report?
+
+    package var guessesMode: Bool { mode != nil && mode?.record == nil }
 }
 
 extension PeerHeader {

@@ -103,7 +103,7 @@ package struct PeerClient: Sendable {
             }
             return MemberListing(
                 cluster: cluster, members: try MemberJSON.members(fromPeerList: answer.body),
-                mode: answer.header(PeerHeader.mode).flatMap { EtcdMode.Record($0) })
+                mode: answer.header(PeerHeader.mode).flatMap { EtcdMode.Report($0) })
         }
         .flatMapErrorThrowing { error in
             throw HTTPCallError(

@@ -459,7 +459,7 @@ extension PeerTransport {
         var filled = fill(
             answer, "application/json", MemberJSON.peerList(delegate?.members ?? []))
         filled.response.headers.append((PeerHeader.cluster, "\(configuration.cluster)"))
-        if let mode = configuration.mode {
+        if let mode = configuration.mode() {
             filled.response.headers.append((PeerHeader.mode, "\(mode)"))
         }
         return filled

@@ -15,7 +15,7 @@ package struct TransportConfiguration: Sendable {
     package var configuredMemberURLs: [EndpointURL] = []
     package var features: PeerFeatures = .supported
     /// Members that join and proxies learn it from `GET /members`.
-    package var mode: EtcdMode.Record?
+    package var mode: @Sendable () -> EtcdMode.Report? = { nil }
     package var compatibility = PeerCompatibility()
     package var timing: Timing
     package var bounds = Bounds()

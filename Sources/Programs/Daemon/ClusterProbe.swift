@@ -46,7 +46,7 @@ struct ClusterProbe {
         let identity = WALMetadata(memberID: own.id, clusterID: listing.cluster)
         let ofEtcd = EtcdMode.Record(
             hasV3: etcd != nil, rules: etcd == nil ? .undecided : .formerEtcd3)
-        return (identity, hosts, listing.mode ?? ofEtcd, etcd)
+        return (identity, hosts, listing.mode?.record ?? ofEtcd, etcd)
     }
 
     /// Repeats a failed search while a name that it needed has no address.
@@ -105,6 +105,10 @@ struct ClusterProbe {
             let listing: MemberListing
             do { listing = try answer.get() } catch {
                 log.warning("could not get cluster response from \(urls[place]): \(error)")
+                continue
+            }
+            guard !listing.guessesMode else {
+                log.warning("\(urls[place]) could not read its member/mode: restart that member")
                 continue
             }
             do throws(BootstrapError) {

@@ -1,3 +1,4 @@
+import StateMachine
 import Addresses
 import Cluster
 import Logging
@@ -10,6 +11,7 @@ import ServerSettings
 import StateRecovery
 import Storage
 import StorageIO
+import Synchronization
 
 /// Keeps a member's `EtcdMode` the same over restarts and in its cluster. Otherwise the same flags
 /// let callers into one member that the others keep out.
@@ -29,7 +31,11 @@ enum ModeKeeper {
         var mode = configuration.mode
         mode.start.database = Etcd3DataDirectory.sign(in: configuration.dataDirectory)
         if machine.holdsMember(configuration.dataDirectory, configuration.walDirectory) {
-            (mode.record, mode.isRecordGuessed) = file(configuration).recalled
+            let snap = "\(configuration.dataDirectory)/member/snap"
+            let own = file(configuration).recalled
+            let restored = ModeFile(in: snap, storage: PosixStorage()).recalled
+            mode.record = own.record.merging(restored.record)
+            mode.isRecordGuessed = own.isGuess || restored.isGuess
             if Etcd3DataDirectory(configuration)?.isUntouched == true { mode.record.hasV3 = true }
         } else {
             mode.record = EtcdMode.Record(hasV3: true)
@@ -53,14 +59,15 @@ enum ModeKeeper {
     static func settle(
         _ startup: MemberStartup.Result, secured: ServerConfiguration, _ security: ServerSecurity,
         _ client: PeerClient
-    ) throws(StartError) -> ServerConfiguration {
+    ) throws(StartError) -> (ServerConfiguration, ToldMode) {
         var configuration = secured
         configuration.mode = startup.mode
         let isOpen = configuration.trustsAuthority && !configuration.mode.followsEtcd3
         let inquiry = ModeInquiry(startup, configuration, client)
         let answer = isOpen ? inquiry.isFormerEtcd3() : false
         if answer == true { configuration.mode.record.rules = .formerEtcd3 }
-        if startup.start.usesV3 { configuration.mode.record.hasV3 = true }
+        // Until a snapshot has v3, `PlaceholderKeeper` has to make one.
+        if startup.start.replayed.snapshotUsesV3 { configuration.mode.record.hasV3 = true }
         let record = configuration.mode.settled(trustsAuthority: configuration.trustsAuthority)
         save(record, of: secured.mode, in: file(configuration))
         configuration.mode.record = record
@@ -71,8 +78,9 @@ enum ModeKeeper {
             try security.admitCallers(as: configuration)
             Daemon.write(configuration.trustedCANotes)
         }
-        if answer == nil, !mode.followsEtcd3 { askLater(inquiry, configuration, security) }
-        return configuration
+        let told = ToldMode(mode.report)
+        if answer == nil, !mode.followsEtcd3 { askLater(inquiry, configuration, security, told) }
+        return (configuration, told)
     }
 
     /// A member must start on a full volume, to free it.
@@ -88,7 +96,8 @@ enum ModeKeeper {
 
     /// Members that start together get no answer. A thread asks until it knows.
     private static func askLater(
-        _ inquiry: ModeInquiry, _ configuration: ServerConfiguration, _ security: ServerSecurity
+        _ inquiry: ModeInquiry, _ configuration: ServerConfiguration, _ security: ServerSecurity,
+        _ told: ToldMode
     ) {
         WorkerThread(named: "kvd-mode") {
             var (answer, seconds) = (Bool?.none, Int64(1))
@@ -100,6 +109,7 @@ enum ModeKeeper {
             guard answer == true else { return }
             var strict = configuration
             strict.mode.record.rules = .formerEtcd3
+            told.report.withLock { $0 = strict.mode.report }
             log.notice("mode: \(strict.mode.summaryOfAccess)")
             do throws(StartError) { try security.admitCallers(as: strict) } catch {
                 Daemon.write(error.notes)
@@ -107,6 +117,13 @@ enum ModeKeeper {
             save(strict.mode.record, of: strict.mode, in: file(strict))
         }.detach()
     }
+}
+
+/// What this member tells others. It can learn more while it runs.
+final class ToldMode: Sendable {
+    let report: Mutex<EtcdMode.Report>
+
+    init(_ report: EtcdMode.Report) { self.report = Mutex(report) }
 }
 
 /// A member that joined while the others were too old to tell asks again at each start.
@@ -131,8 +148,8 @@ private struct ModeInquiry: Sendable {
     /// Blocks. Returns nil while a peer that has not answered may know it.
     func isFormerEtcd3() -> Bool? {
         let listings = urls.map { client.fetchMembers(from: [$0], timeout: timeout) }
-            .compactMap { try? $0.wait() }.filter { $0.cluster == cluster }
-        if listings.contains(where: { $0.mode?.rules == .formerEtcd3 }) { return true }
+            .compactMap { try? $0.wait() }.filter { $0.cluster == cluster && !$0.guessesMode }
+        if listings.contains(where: { $0.mode?.record?.rules == .formerEtcd3 }) { return true }
         return listings.count == urls.count ? false : nil
     }
 }

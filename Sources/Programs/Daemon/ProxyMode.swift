@@ -14,6 +14,7 @@ import StorageIO
 /// Flags of the members do not count: a proxy may be meant to let such callers in.
 struct ProxyMode: Sendable {
     private static let (timeout, pause) = (TimeAmount.seconds(2), TimeAmount.seconds(1))
+    private static let longPause = TimeAmount.seconds(30)
 
     private let configuration: ServerConfiguration
     private let security: ServerSecurity
@@ -45,8 +46,10 @@ struct ProxyMode: Sendable {
     /// Blocks, and must come before the ports are served.
     func settle() throws(StartError) {
         guard configuration.mayAdmitCallersWithoutCertificate else { return try apply(nil) }
-        if let listing = try? client.fetchMembers(from: urls, timeout: Self.timeout).wait() {
-            return try apply(listing.mode)
+        if let answer = try? ask().wait(), let rules = answer.rules {
+            try apply(rules)
+            if !answer.isFinal { askAgain(hasRules: true) }
+            return
         }
         if configuration.mode.record.rules == .undecided {
             log.warning("proxy: clients need a certificate until a member has reported its mode")
@@ -54,31 +57,42 @@ struct ProxyMode: Sendable {
             strict.mode.record.rules = .etcd3
             try security.admitCallers(as: strict)
         }
-        askAgain()
+        askAgain(hasRules: false)
     }
 
-    private func askAgain() {
-        let listing = loop.flatScheduleTask(in: Self.pause) {
-            client.fetchMembers(from: urls, timeout: Self.timeout)
-        }.futureResult
-        listing.whenFailure { error in
-            // The loop cancels its tasks when the proxy stops.
-            if !(error is EventLoopError) { askAgain() }
+    /// Asks all members, because some may not know the cluster's past. `rules` is nil if none has
+    /// told more than a guess.
+    private func ask() -> EventLoopFuture<(rules: EtcdMode.Rules?, isFinal: Bool)> {
+        let listings = urls.map { client.fetchMembers(from: [$0], timeout: Self.timeout) }
+        return EventLoopFuture.whenAllComplete(listings, on: loop).map { results in
+            let told = results.compactMap { try? $0.get() }.filter { !$0.guessesMode }
+                .map { $0.mode?.record?.rules ?? .undecided }
+            return (told.max(), told.count == results.count || told.contains(.formerEtcd3))
         }
-        listing.whenSuccess { listing in
+    }
+
+    /// - Parameter hasRules: some members have answered, and only the others can change that.
+    private func askAgain(hasRules: Bool) {
+        // The loop cancels its tasks when the proxy stops.
+        let answer = loop.flatScheduleTask(in: hasRules ? Self.longPause : Self.pause, ask)
+        answer.futureResult.whenSuccess { rules, isFinal in
+            guard let rules, !hasRules || isFinal else { return askAgain(hasRules: hasRules) }
             NIOThreadPool.singleton.submit { _ in
-                do throws(StartError) { try apply(listing.mode) } catch {
+                do throws(StartError) {
+                    try apply(rules)
+                    if !isFinal { askAgain(hasRules: true) }
+                } catch {
                     Daemon.write(error.notes)
-                    askAgain()
+                    askAgain(hasRules: hasRules)
                 }
             }
         }
     }
 
     /// Blocks.
-    private func apply(_ told: EtcdMode.Record?) throws(StartError) {
+    private func apply(_ told: EtcdMode.Rules?) throws(StartError) {
         var settled = configuration
-        if told?.rules == .formerEtcd3 { settled.mode.record.rules = .formerEtcd3 }
+        if told == .formerEtcd3 { settled.mode.record.rules = .formerEtcd3 }
         settled.mode.record = settled.mode.settled(trustsAuthority: settled.trustsAuthority)
         if configuration.mayAdmitCallersWithoutCertificate {
             try security.admitCallers(as: settled)

@@ -86,12 +86,13 @@ final class Server: Sendable {
         let loop = reservation.group.next()
         let probe = ClusterProbe(eventLoop: loop, security: security.transport)
         let startup = try MemberStartup.run(directory, asked, probe)
-        let configuration = try ModeKeeper.settle(startup, secured: asked, security, probe.client)
+        let (configuration, mode) = try ModeKeeper.settle(
+            startup, secured: asked, security, probe.client)
         let start = startup.start
         warnOfUnsyncedNames(start.directory)
         let seed = Seed(
             configuration: configuration, start: start, hosts: startup.hosts.compactMap(Peer.init),
-            manager: manager, security: security,
+            manager: manager, security: security, mode: mode,
             clientLoops: reservation.clientGroup.map { Array($0.makeIterator()) } ?? [],
             traffic: TrafficBoard(audit: configuration.auditLogPath.map(AuditLog.init)))
         do {
@@ -140,6 +141,7 @@ final class Server: Sendable {
         let hosts: [Peer]
         let manager: ServiceManager?
         let security: ServerSecurity
+        let mode: ToldMode
         let clientLoops: [any EventLoop]
         let traffic: TrafficBoard
         let ended = EndLatch()
@@ -166,7 +168,7 @@ final class Server: Sendable {
         }
         let writer = makeWriter(node, start, ended)
         let peers = PeerTransport(
-            transportConfiguration(configuration, start.identity, seed.security),
+            transportConfiguration(seed),
             eventLoop: loop, delegate: node)
         let (backups, metrics) = (LiveBackups(engine), makeMetrics(seed, node, writer, peers))
         let times = TimesFile(memberPath: start.directory.memberPath)
@@ -175,7 +177,8 @@ final class Server: Sendable {
         let etcds = EtcdPeers(node.driver, peers, seed.security)
         let parts = ServerIO.Parts(
             writer: writer, peers: peers, clients: clients, monitor: monitor, backups: backups,
-            metrics: metrics, archive: metrics.archive, etcds: etcds)
+            metrics: metrics, archive: metrics.archive, etcds: etcds,
+            authenticator: seed.security.authenticator)
         let bound = NIOLoopBound(monitor, eventLoop: loop)
         loop.scheduleRepeatedTask(initialDelay: .seconds(10), delay: .seconds(10)) { _ in
             times.save(&bound.value.times)
@@ -265,15 +268,14 @@ final class Server: Sendable {
         return writer
     }
 
-    private static func transportConfiguration(
-        _ configuration: ServerConfiguration, _ identity: WALMetadata, _ security: ServerSecurity
-    ) -> TransportConfiguration {
+    private static func transportConfiguration(_ seed: Seed) -> TransportConfiguration {
+        let (configuration, identity) = (seed.configuration, seed.start.identity)
         var transport = TransportConfiguration(
             member: identity.memberID, cluster: identity.clusterID,
             peerURLs: configuration.advertisedPeerURLs,
             electionTimeout: configuration.electionTimeout)
-        transport.tls = security.transport
-        transport.mode = configuration.mode.record
+        transport.tls = seed.security.transport
+        transport.mode = { [mode = seed.mode] in mode.report.withLock { $0 } }
         let ceiling = configuration.presentCeiling
         transport.memoryRoomBytes = { ceiling().roomBytes() }
         transport.timing.silenceMax = TimeAmount(configuration.raftTuning.peerSilenceMax)

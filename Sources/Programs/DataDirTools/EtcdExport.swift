@@ -49,9 +49,12 @@ package struct EtcdExport {
         let snapshot = EtcdSnapshot.encode(image, wallOffset: source.state.clock.wallOffset)
         let name = SnapshotName(term: image.term, index: image.index, format: .etcd)
         try makeDirectories(storage)
+        let note = RestoreNote(in: "\(target)/member", storage: storage)
+        try DumpError.catching(note.leave)
         if metadata == nil { try copyHistory(of: source, storage) }
         // The log comes last, because etcd takes a dir without a log for empty.
         try write(snapshot, to: "\(target)/member/snap", "\(name)", storage)
+        try DumpError.catching(note.remove)
         try write(
             log(source, image), to: "\(target)/member/wal", "\(EtcdLog.segment)", storage)
         progress.end()

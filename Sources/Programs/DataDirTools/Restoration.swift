@@ -291,7 +291,8 @@ package struct Restoration {
 
     /// A snapshot file does not say which callers its cluster kept out. If it has v3 data, etcd 3's
     /// rules apply, because a restore must let no caller in.
-    private func mode(hasV3: Bool, _ storage: some FileStorage) -> EtcdMode.Record {
+    private func mode(hasV3: Bool, _ storage: some FileStorage) throws(DumpError) -> EtcdMode.Record
+    {
         let files = try? MemberFiles.locate(source, wal: walDirectory, storage: storage)
         let isEtcd3s = [source, files?.databasePath(storage) ?? source].contains {
             DatabaseContents.recognizes($0, storage: storage)
@@ -300,7 +301,9 @@ package struct Restoration {
         guard let member = files?.memberPath else {
             return EtcdMode.Record(hasV3: hasV3, rules: hasV3 ? .etcd3 : .undecided)
         }
-        return ModeFile(in: member, storage: storage).record.merging(EtcdMode.Record(hasV3: hasV3))
+        return try DumpError.catching { () throws(StorageError) in
+            try ModeFile(in: member, storage: storage).read().merging(EtcdMode.Record(hasV3: hasV3))
+        }
     }
 
     private func write(
@@ -319,11 +322,18 @@ package struct Restoration {
                 "\(target) is not empty any more: \(directory.walPath) has a log. Give --to a "
                     + "directory that does not exist yet.")
         }
+        let note = RestoreNote(in: directory.memberPath, storage: storage)
         try DumpError.catching { () throws(StorageError) in
+            try note.leave()
             try ModeFile(in: directory.memberPath, storage: storage).save(mode)
+            // Operators copy only snap and wal into the member's dir.
+            if mode.rules > .etcd2 {
+                try ModeFile(in: directory.snapPath, storage: storage).save(mode)
+            }
         }
         _ = try SnapshotFileWriter.write(
             image, header, to: "\(directory.snapPath)/\(header.name)", storage: storage, progress)
+        try DumpError.catching(note.remove)
         // A start script may look at the dir before the first start.
         if mode.hasV3 || mode.rules > .etcd2 {
             try DumpError.catching { () throws(StorageError) in

@@ -55,4 +55,25 @@ extension EtcdMode {
             Record(hasV3: hasV3, rules: rules == .etcd2 ? .undecided : rules)
         }
     }
+
+    /// A record as a member tells it. The word `guessed` follows one that no reader may save.
+    package enum Report: Equatable, Sendable, CustomStringConvertible {
+        case known(Record)
+        case guess(Record)
+
+        package init?(_ text: String) {
+            guard let record = Record(text) else { return nil }
+            self = text.split(separator: " ").contains("guessed") ? .guess(record) : .known(record)
+        }
+
+        package var description: String {
+            switch self {
+            case .known(let record): "\(record)"
+            case .guess(let record): "\(record) guessed"
+            }
+        }
+
+        /// nil for a guess.
+        package var record: Record? { if case .known(let record) = self { record } else { nil } }
+    }
 }

@@ -28,6 +28,11 @@ package struct EtcdMode: Equatable, Sendable {
     /// Whether `record` stands in for a file that could not be read.
     package var isRecordGuessed = false
 
+    /// What other members and proxies are told. A guess may lack that the cluster was an etcd 3.
+    package var report: Report {
+        isRecordGuessed && record.rules < .formerEtcd3 ? .guess(record) : .known(record)
+    }
+
     package init(_ start: Start = Start(), _ record: Record = Record()) {
         (self.start, self.record) = (start, record)
     }
@@ -36,7 +41,8 @@ package struct EtcdMode: Equatable, Sendable {
 
     /// Clients that rely on etcd 2's rules must not be locked out by a flag such as `--logger`.
     private var ownSign: String? {
-        start.database ?? (record.rules == .etcd2 ? start.decisiveFlag : start.flag)
+        start.database
+            ?? (record.rules == .etcd2 ? start.decisiveFlag : start.flag)
     }
 
     /// Why the rules of etcd 3 apply, or nil if those of etcd 2.3 do.
@@ -55,7 +61,9 @@ package struct EtcdMode: Equatable, Sendable {
 
     /// Whether a certificate's common name is a user of the v2 API. A record only keeps callers
     /// out, and gives none more rights.
-    package var hasCommonNamesForV2: Bool { ownSign != nil }
+    package var hasCommonNamesForV2: Bool {
+        (isRecordGuessed ? start.database ?? start.decisiveFlag : ownSign) != nil
+    }
 
     /// Returns the record for later starts and other members.
     ///

@@ -13,6 +13,7 @@ package struct ReplayedLog: Sendable {
     /// The index of the snapshot, and its `MemberState.keyBytes`.
     package let snapshotIndex: UInt64
     package let snapshotKeyBytes: Int
+    package let snapshotUsesV3: Bool
     /// The last applied entry and the voters after it. Raft's log begins there.
     package private(set) var end: SnapshotMetadata
     /// The size of the applied entries' data.
@@ -26,7 +27,7 @@ package struct ReplayedLog: Sendable {
     ///   - member: the replay ends with its removal. With nil it goes on.
     package init(after snapshot: SnapshotMetadata, _ state: MemberState, member: MemberID?) {
         (snapshotIndex, snapshotKeyBytes) = (snapshot.index, state.keyBytes)
-        (end, self.member) = (snapshot, member)
+        (end, self.member, snapshotUsesV3) = (snapshot, member, state.usesV3)
     }
 
     package var stop: Stop? { ending?.stop }

@@ -98,6 +98,20 @@ import Testing
         try running(try start()) { try expect([0, 0], nil) }
     }
 
+    /// The unread record may say that the cluster was an etcd 3.
+    @Test func aProxyTakesNoGuessForTheMode() throws {
+        try running(try start()) {}
+        let path = bench.folder.path("data/member/mode")
+        try FileManager.default.removeItem(atPath: path)
+        try FileManager.default.createSymbolicLink(atPath: path, withDestinationPath: "mode")
+        try running(try start()) {
+            try running(try start(isProxy: true)) {
+                let seen = try status("\(proxy)/version", nil)
+                #expect(seen == 0)
+            }
+        }
+    }
+
     @Test func aProxyLearnsThatItsClusterWasAnEtcd3() throws {
         try bench.unpack("v3.4.23-v2")
         let member = try start(["--force-new-cluster"])
@@ -133,6 +147,8 @@ import Testing
         try FileManager.default.removeItem(atPath: data)
         let words = ["--to", data, "--name", "m1", "--initial-cluster", "m1=\(peer)"]
         try Invocation(built: "kvd-dump", ["restore", backup] + words).output()
+        // Only snap and wal are copied.
+        try FileManager.default.removeItem(atPath: "\(data)/member/mode")
         try running(try start()) { try expect([0, 0], nil) }
     }
 

@@ -35,6 +35,13 @@ import Testing
         #expect(!mode(record.rules) { $0.setting = setting }.hasCommonNamesForV2)
     }
 
+    @Test func aGuessedRecordGivesNoCallerMoreRights() {
+        var guessed = mode(.etcd3) { ($0.flag, $0.setting) = ("--logger", .etcd2) }
+        guessed.isRecordGuessed = true
+        #expect(guessed.followsEtcd3 && !guessed.hasCommonNamesForV2)
+        #expect(EtcdMode.Report("\(guessed.report)") == .guess(guessed.record))
+    }
+
     @Test func aFlagForTheLogDecidesOnlyUntilCallersRelyOnTheRules() {
         let first = mode { $0.flag = "--logger" }
         #expect(first.followsEtcd3 && mode(first.settled(trustsAuthority: true).rules).followsEtcd3)
