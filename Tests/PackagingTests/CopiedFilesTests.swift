@@ -180,9 +180,12 @@ import Testing
     func restoredFoldersInTheOldDirAreServed(byEtcd: Bool, keepsOldFiles: Bool) throws {
         try restore(byEtcd: byEtcd)
         if !keepsOldFiles { try shell("rm -r m1.etcd/member/snap m1.etcd/member/wal") }
+        try shell("echo 3.5.30 >m1.etcd/member/etcd3-peers")
         try shell("touch m1.etcd/member/REJOIN; cp -r restored/member/* m1.etcd/member")
         try start()
         try put("c", count: 60)
+        try #require(try cluster.client(0).request("PUT", "/v2/keys/k?value=v").status == 201)
+        try shell("test ! -e m1.etcd/member/etcd3-peers")
         stop()
         try start()
         #expect(try counts() == ["a": 5, "c": 60])
@@ -205,6 +208,24 @@ import Testing
         try restore(byEtcd: true)
         try shell("rm -r m1.etcd/member/\(folder); cp -r restored/member/\(folder) m1.etcd/member")
         try expectRefusal(words)
+    }
+
+    @Test func aRestoredSnapshotOfV2IsRefusedAboveTheOldLog() throws {
+        func set(_ value: String) throws {
+            let path = "/v2/keys/k?value=\(value)"
+            try #require(try cluster.client(0).request("PUT", path).status < 300)
+        }
+        try start()
+        try set("wanted")
+        stop()
+        let dump = ProcessSupport.executable("kvd-dump").path
+        let member = "--name m1 --initial-cluster m1=http://127.0.0.1:\(cluster.peerPorts[0])"
+        try shell("\(dump) restore m1.etcd --to restored \(member)")
+        try start()
+        try set("unwanted")
+        stop()
+        try shell("rm -r m1.etcd/member/snap; cp -r restored/member/snap m1.etcd/member")
+        try expectRefusal("is from a restore, but the log")
     }
 
     /// kubeadm puts etcd's dir back after a failed switch, and the switch is tried again.

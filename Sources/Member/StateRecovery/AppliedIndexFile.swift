@@ -38,6 +38,12 @@ package struct AppliedIndexFile<IO: FileStorage>: Sendable {
         let file = try storage.open(path, for: .creatingIfMissing)
         try file.write(CommitMark.file(applied: index, by: member), at: 0)
     }
+
+    /// Syncs, because the old index is no lower bound any more.
+    func reset() throws(StorageError) {
+        try write(0)
+        try storage.open(path, for: .updating).sync()
+    }
 }
 
 extension CommitMarkContents {

@@ -46,7 +46,7 @@ package struct EtcdHandBack<IO: FileStorage> {
     package func run() throws(StorageError) {
         try remove(
             snapshots.filter { $0.format == .kvd }.map(\.description), in: directory.snapPath)
-        try remove(["mark", "kvds", "history"], in: directory.memberPath)
+        try remove(["mark", "kvds", "history", "etcd3-peers"], in: directory.memberPath)
         try RunNote(directory.path, storage: directory.storage).remove()
         for segment in segments.reversed() where segment.sequence >= start.segment.sequence {
             if segment == start.segment, start.offset > 0 {

@@ -87,6 +87,7 @@ package struct MixedFiles<IO: FileStorage> {
             try names().filter { $0 != log.snapshot }, because: "it is not part of the restore")
         // A mark at the snapshot is this restore's own, from a start without a quorum.
         if try appliedIndex() > log.snapshot.index { try dropHistory() }
+        try RecoveryError.disk(SharedLogFile(in: directory.memberPath, storage: storage).remove)
         try dropEarlierRun(hasOwnDatabase: isEtcds)
     }
 
@@ -188,7 +189,7 @@ package struct MixedFiles<IO: FileStorage> {
         }
         // The copier can have read the mark later than the log.
         try RecoveryError.disk { () throws(StorageError) in
-            try AppliedIndexFile(directory, of: copy.metadata.memberID).write(0)
+            try AppliedIndexFile(directory, of: copy.metadata.memberID).reset()
         }
     }
 

@@ -42,7 +42,7 @@ extension Recovery {
         // The new log can end before the last entry that this member had applied. Until the
         // others are removed, that index keeps it from voting among them.
         try RecoveryError.disk { () throws(StorageError) in
-            try AppliedIndexFile(directory, of: metadata.memberID).write(0)
+            try AppliedIndexFile(directory, of: metadata.memberID).reset()
         }
         (log.entries, log.hardState, log.lastIndex) = (kept + added, hardState, hardState.commit)
         log.lastTerm = log.entries.last?.term ?? base.term

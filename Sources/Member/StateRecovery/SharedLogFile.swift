@@ -32,6 +32,13 @@ package struct SharedLogFile<IO: FileStorage>: Sendable {
         try storage.replaceText(at: path, with: "\(release.text)\n")
     }
 
+    /// The file must not outlast its cluster, or the next one in this dir would share its log.
+    package func remove() throws(StorageError) {
+        guard try storage.kind(of: path) != nil else { return }
+        try storage.remove(path)
+        try storage.syncDirectory(parentPath(of: path))
+    }
+
     /// A snapshot's release goes first, because the entries after it were applied by its rules.
     ///
     /// - Parameter given: takes the place of this file's.

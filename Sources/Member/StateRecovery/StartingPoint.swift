@@ -1,3 +1,4 @@
+import Cluster
 import Logging
 import RaftModel
 import StateMachine
@@ -138,10 +139,15 @@ struct StartingPoint<IO: FileStorage> {
     private func checkRestoreIsWhole(
         _ name: SnapshotName, _ directory: DataDirectory<IO>
     ) throws(RecoveryError) {
-        guard state.hasOnlyUnstartedMembers, name.format == .etcd || !state.v3.view.isEmpty,
-            state.logMode == .own,
-            !verified.log.snapshots.contains(where: { $0.index == name.index })
-        else { return }
+        let (history, log) = (state.history, verified.log)
+        // The log of kvd's own restore begins after its snapshot.
+        let isAboveOldEntries =
+            name.format == .kvd && history.startHash != 0 && !history.isByOtherTool
+            && history.fork.index == name.index && log.firstEntryIndex ?? .max <= name.index
+        let isUnnamed =
+            (name.format == .etcd || !state.v3.view.isEmpty) && state.logMode == .own
+            && !log.snapshots.contains { $0.index == name.index }
+        guard state.hasOnlyUnstartedMembers, isAboveOldEntries || isUnnamed else { return }
         throw RecoveryError(restored: "\(directory.snapPath)/\(name)", besideOldLogOf: directory)
     }
 }

@@ -1,4 +1,5 @@
 internal import Addresses
+internal import Cluster
 internal import HTTPServer
 internal import Logging
 internal import NIOCore
@@ -72,7 +73,7 @@ final class PeerServerHandler: ChannelInboundHandler {
             head.headers.trimValues()
             part = .head(head)
             requestSince = lastReadAt
-            if mayBePeer { transport.reportCaller(in: head.headers) }
+            if mayContest { transport.reportCaller(in: head.headers) }
             shortPost = ShortPost(head)
         case .body(let bytes): if shortPost?.append(bytes) == false { shortPost = nil }
         case .end: requestSince = nil
@@ -97,6 +98,14 @@ final class PeerServerHandler: ChannelInboundHandler {
             host != "::1", !host.hasPrefix("127.")
         else { return true }
         return !transport.isAloneOnLoopback
+    }
+
+    /// A restored copy can advertise loopback, and still listen where its source calls.
+    private var mayContest: Bool {
+        switch transport.delegate?.historyClaim?.history.origin {
+        case .restored, .recovered, .forced: true
+        case .inherited, .new, nil: mayBePeer
+        }
     }
 
     private static let aloneText = "this member has no peers, and advertises a URL on loopback"
@@ -317,7 +326,7 @@ final class PeerServerHandler: ChannelInboundHandler {
             closes: answer.closes)
         context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
         if answer.closes { closeAfterAnswers(expectsInput: true) }
-        if let post = shortPost.take(), answer.response.status != .noContent {
+        if let post = shortPost.take(), answer.response.status != .noContent, mayContest {
             transport.reportRefused(post)
         }
     }

@@ -56,7 +56,6 @@ struct MemberStartup {
         let directory = try StartError.catching { () throws(DataDirectoryError) in
             try reservation.open()
         }
-        if let etcd { try note(etcd, in: directory) }
         try describe(directory, configuration)
         var options = configuration.recoveryOptions
         options.logWrittenAt = DiskUsage.lastChange(in: directory.walPath)
@@ -64,6 +63,7 @@ struct MemberStartup {
         try StartError.catching { () throws(RecoveryError) in
             try MixedFiles(directory, options).settle()
         }
+        if let etcd { try note(etcd, in: directory) }
         let forced = ForcedStart(configuration)
         options.forcesNewCluster = try forced.takesEffect(in: directory, asking: inquiry.client)
         var startup = MemberStartup(
@@ -164,6 +164,8 @@ struct MemberStartup {
 extension MemberStartup: MemberOrigin {
     mutating func newMember() throws(StartError) -> NewMember {
         try findMembers()
+        try StartError.catching(
+            SharedLogFile(in: directory.memberPath, storage: directory.storage).remove)
         let isJoining = configuration.initialClusterState == .existing
         let identity: WALMetadata
         var told: EtcdMode.Record?

@@ -132,6 +132,9 @@ package struct Survivor {
             let (member, kept) = ("\(dataDirectory)/member", "\(dataDirectory)/\(old)")
             var owner = stat()
             let hasOwner = storage is PosixStorage && stat(member, &owner) == 0
+            // The server's user must be able to open what root has written, also after a crash.
+            let isOthers = hasOwner && owner.st_uid != geteuid()
+            if isOthers { try? Self.give("\(new)/member", to: owner) }
             try storage.createDirectories(kept)
             try storage.rename(member, to: "\(kept)/member")
             try storage.syncDirectory(kept)
@@ -143,9 +146,7 @@ package struct Survivor {
             try storage.rename("\(new)/member", to: member)
             try storage.remove(new)
             try storage.syncDirectory(dataDirectory)
-            // The server's user must be able to open what root has written.
-            guard hasOwner, owner.st_uid != geteuid() else { return }
-            for path in [member, place.outside].compactMap(\.self) {
+            for path in [member, place.outside].compactMap(\.self) where isOthers {
                 try Self.give(path, to: owner)
             }
         }

@@ -50,6 +50,10 @@ import V3Store
         }
         site.storage.removeFaults()
         try member.round(at: 17)
+        let parts = try site.storage.list(site.path).flatMap {
+            (try? site.storage.list("\(site.path)/\($0)")) ?? []
+        }.filter { $0.hasSuffix(".tmp") }
+        #expect(parts.isEmpty || fault.effect != .powerFailure, "\(fault)")
         site.storage.crash()
         try check(member, from: firstIndex, through: member.index, fault)
         #expect(try site.state(.end).appliedIndex == member.index, "\(fault)")

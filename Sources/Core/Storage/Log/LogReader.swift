@@ -214,6 +214,7 @@ public struct LogReader<IO: FileStorage> {
         return RecoveredLog(
             metadata: metadata, hardState: hardState, entries: replay.entries,
             snapshots: replay.snapshots, lastIndex: lastIndex,
-            lastTerm: replay.lastTerm ?? snapshot.term, report: report)
+            lastTerm: replay.lastTerm ?? snapshot.term, report: report,
+            firstEntryIndex: replay.indices?.lowerBound)
     }
 }

@@ -15,6 +15,8 @@ public struct RecoveredLog: Sendable {
     public var report: RecoveryReport
     /// Set in place of `entries` for a start, which reads them as a stream.
     package var storedEntries: StoredEntries?
+    /// The lowest entry that was read, also if the snapshot covers it.
+    package var firstEntryIndex: UInt64?
 }
 
 /// Findings of a recovery.

@@ -46,6 +46,7 @@ public final class SnapshotReader<IO: FileStorage> {
         }
         trailer = try Self.trailer(of: file, size)
         offset = header.sizeBytes
+        guard offset < frameEnd else { throw Self.damaged(.notASnapshot, path, offset) }
         crc.update(Array(head.prefix(offset)))
     }
 

@@ -66,6 +66,15 @@ package struct ArchiveFolder<IO: FileStorage>: Sendable {
         }
     }
 
+    /// Removes a folder without snapshots and logs. One with other files than kvd's stays.
+    func removeRest() {
+        for name in (try? storage.list(path)) ?? []
+        where name == "LOCK" || name.hasPrefix("sent-") || name.hasSuffix(".tmp") {
+            try? storage.remove("\(path)/\(name)")
+        }
+        try? storage.remove(path)
+    }
+
     package func path(of file: ArchiveFile) -> String { "\(path)/\(file)" }
 
     /// In the order of the log.

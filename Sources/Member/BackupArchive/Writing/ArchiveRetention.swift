@@ -42,7 +42,7 @@ struct ArchiveRetention<IO: FileStorage> {
             // The own files go last, because they prove that the others are of this history.
             for other in others {
                 try remove(other.files, from: other.folder)
-                removeRest(of: other.folder)
+                other.folder.removeRest()
             }
             try remove(old, from: own.folder)
             return others.reduce(old.count) { $0 + $1.files.count }
@@ -98,14 +98,5 @@ struct ArchiveRetention<IO: FileStorage> {
                 throw BackupError("\(error)")
             }
         }
-    }
-
-    /// A folder with other files than kvd's stays.
-    private func removeRest(of folder: ArchiveFolder<IO>) {
-        for name in (try? storage.list(folder.path)) ?? []
-        where name == "LOCK" || name.hasPrefix("sent-") || name.hasSuffix(".tmp") {
-            try? storage.remove("\(folder.path)/\(name)")
-        }
-        try? storage.remove(folder.path)
     }
 }

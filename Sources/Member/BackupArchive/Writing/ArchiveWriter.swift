@@ -167,8 +167,11 @@ final class ArchiveWriter<IO: FileStorage> {
             hasCreatedArchive = true
         }
         let folders = try ArchiveFolder.all(in: archive, storage)
-        for folder in folders.reversed() where continuesFolder && folder.isOf(owner) {
-            // A failed first snapshot leaves a folder without files.
+            .filter { $0.isOf(owner) }
+        // A failed first snapshot leaves a folder without files, and can leave a large part.
+        let unused = Set(folders.filter { (try? $0.files()) == [] && !$0.isLocked }.map(\.name))
+        for folder in folders where unused.contains(folder.name) { folder.removeRest() }
+        for folder in folders.reversed() where continuesFolder && !unused.contains(folder.name) {
             guard let contents = try FolderContents(folder, loadingWithin: nil),
                 contents.history.mayBe(mark.history)
             else { continue }
