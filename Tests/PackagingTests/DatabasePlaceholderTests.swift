@@ -21,12 +21,9 @@ struct DatabasePlaceholderTests {
             """
             up --compatibility etcd2; down; rm default.etcd/member/mode
             snap=default.etcd/member/snap
-            saved() {
-                for try in {1..600}; do ls $snap/{db,*.ksnap} &>/dev/null && break; sleep 0.1; done
-                ls $snap/{db,*.ksnap}
-            }
-            up; test ! -e $snap/db; etcdctl put k v; saved
-            down; rm $snap/*.ksnap; up; saved
+            up; test ! -e $snap/db; etcdctl put k v
+            for try in {1..600}; do ls $snap/{db,*.ksnap} &>/dev/null && break; sleep 0.1; done
+            ls $snap/{db,*.ksnap}
             """)
     }
 

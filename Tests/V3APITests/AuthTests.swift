@@ -210,7 +210,7 @@ private func basic(_ credentials: String) -> String {
     }
 
     /// The transfer may have taken longer than a token lives.
-    @Test func aMemberHonoursNoLoginOfASnapshot() throws {
+    @Test func aMemberHonoursNoLoginThatFollowsItsSnapshot() throws {
         let (cluster, clients) = try start(3, ["--snapshot-count", "20"])
         try waitUntil("the first write, which needs all") { (try? clients[0].write("a")) != nil }
         try clients[0].enableAuth()
@@ -224,8 +224,8 @@ private func basic(_ credentials: String) -> String {
                 let _: PutResponse = try clients[0].call("/etcdserverpb.KV/Put", refused)
             }
         }
-        let token = try clients[0].logIn("app")
         for _ in 0..<100 { try clients[0].write("/app/a") }
+        let token = try clients[0].logIn("app")
         cluster.members[2]?.kill(SIGCONT)
         let client = try GRPCClient(port: cluster.clientPorts[2])
         try waitUntil("it honours a new token of another member") {

@@ -66,8 +66,7 @@ enum ModeKeeper {
         let inquiry = ModeInquiry(startup, configuration, client)
         let answer = isOpen ? inquiry.isFormerEtcd3() : false
         if answer == true { configuration.mode.record.rules = .formerEtcd3 }
-        // Until a snapshot has v3, `PlaceholderKeeper` has to make one.
-        if startup.start.replayed.snapshotUsesV3 { configuration.mode.record.hasV3 = true }
+        if startup.start.usesV3 { configuration.mode.record.hasV3 = true }
         let record = configuration.mode.settled(trustsAuthority: configuration.trustsAuthority)
         save(record, of: secured.mode, in: file(configuration))
         configuration.mode.record = record

@@ -13,7 +13,6 @@ package struct ReplayedLog: Sendable {
     /// The index of the snapshot, and its `MemberState.keyBytes`.
     package let snapshotIndex: UInt64
     package let snapshotKeyBytes: Int
-    package let snapshotUsesV3: Bool
     /// The last applied entry and the voters after it. Raft's log begins there.
     package private(set) var end: SnapshotMetadata
     /// The size of the applied entries' data.
@@ -27,7 +26,7 @@ package struct ReplayedLog: Sendable {
     ///   - member: the replay ends with its removal. With nil it goes on.
     package init(after snapshot: SnapshotMetadata, _ state: MemberState, member: MemberID?) {
         (snapshotIndex, snapshotKeyBytes) = (snapshot.index, state.keyBytes)
-        (end, self.member, snapshotUsesV3) = (snapshot, member, state.usesV3)
+        (end, self.member) = (snapshot, member)
     }
 
     package var stop: Stop? { ending?.stop }

@@ -91,7 +91,7 @@ import Testing
 
     @Test func cutsUnfinishedHeadsAtItsMemoryLimit() async throws {
         let proxy = try await TestProxy.start([FakeMember.answering("here").url]) {
-            $0.unreadBytesMax = 300_000
+            ($0.unreadBytesMax, $0.port.headTimeout) = (300_000, .seconds(3600))
         }
         let path = "/v2/keys/" + String(repeating: "a", count: 100_000)
         let clients = [try await proxy.client(), try await proxy.client()]
