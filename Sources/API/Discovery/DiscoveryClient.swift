@@ -33,6 +33,13 @@ package struct DiscoveryClient: Sendable {
     /// Registers and waits until the cluster is complete. Without a registrant it only waits. Do
     /// not call it on an event loop.
     package func run(_ registrant: DiscoveryJoin.Registrant?) -> DiscoveryJoin.Outcome {
+        run(registrant) {}
+    }
+
+    /// - Parameter willRegister: is called when the service has shown that the id is free.
+    package func run<Failure>(
+        _ registrant: DiscoveryJoin.Registrant?, willRegister: () throws(Failure) -> Void
+    ) throws(Failure) -> DiscoveryJoin.Outcome {
         if let proxy { log.info("using proxy \(proxy.description.quotedAsGo)") }
         var join = DiscoveryJoin(url, registrant: registrant)
         var step = join.start()
@@ -44,6 +51,7 @@ package struct DiscoveryClient: Sendable {
                 pause(.seconds(Int64(seconds)))
                 step = join.resume()
             case .send(let request):
+                if case .register = request { try willRegister() }
                 do {
                     let answer = try send(request)
                     step = join.answered(

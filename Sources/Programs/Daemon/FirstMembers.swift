@@ -147,19 +147,22 @@ enum FirstMembers {
         }
         warnOfAddresses(configuration, url)
         let outcome = try withEventLoop { loop throws(StartError) in
-            if !mayResume {
-                // Written before the registration: see `RegistrationRecord`.
-                try StartError.catching { () throws(StorageError) in
-                    try directory.leaveRegistrationRecord(record)
-                }
-            }
             let client = DiscoveryClient(
                 url, proxy: configuration.discoveryProxyURL, eventLoop: loop,
                 security: ServerSecurity.publicCalls)
-            return client.run(
-                DiscoveryJoin.Registrant(
-                    name: configuration.name, urls: configuration.advertisedPeerURLs, url: url,
-                    mayResume: mayResume))
+            let registrant = DiscoveryJoin.Registrant(
+                name: configuration.name, urls: configuration.advertisedPeerURLs, url: url,
+                mayResume: mayResume)
+            // The record must not make the registration of a lost data dir look like this one's.
+            return try StartError.catching { () throws(StorageError) in
+                let outcome = try client.run(registrant) { () throws(StorageError) in
+                    try directory.leaveRegistrationRecord(record)
+                }
+                if case .failed(.previouslyRegistered) = outcome {
+                    try directory.removeRegistrationRecord()
+                }
+                return outcome
+            }
         }
         switch outcome {
         case .complete(let cluster):

@@ -112,12 +112,16 @@ import Testing
         try cluster.waitForLog(0, "found 1 peer(s), waiting for 2 more")
         cluster.killNine(0)
         try FileManager.default.removeItem(atPath: cluster.dataDirectory(0))
-        let again = try cluster.process(0)
-        #expect(again.wait() == 1)
-        #expect(
-            again.log.contains(
-                "member \"m1\" has previously registered with discovery service token "
-                    + "(\(cluster.url))."))
+        // A service manager starts it again.
+        for _ in 0..<2 {
+            let again = try cluster.process(0)
+            try waitUntil("its refusal") { !again.isRunning || again.log.contains("resuming it") }
+            try #require(!again.isRunning && again.wait() == 1)
+            #expect(
+                again.log.contains(
+                    "member \"m1\" has previously registered with discovery service token "
+                        + "(\(cluster.url))."))
+        }
     }
 
     @Test func aSignalEndsTheWaiting() throws {
