@@ -252,6 +252,10 @@ private func basic(_ credentials: String) -> String {
         try root.logIn("root")
         try root.auth("RoleAdd", AuthRoleAddRequest(name: "new"))
         #expect(throws: V3Error.authRevisionOld) { try app.write("/app/a") }
+        try root.auth("RoleAdd", AuthRoleAddRequest(name: "next"))
+        let change = AuthUserChangePasswordRequest(name: "root", password: "other")
+        try root.auth("UserChangePassword", change)
+        #expect(throws: V3Error.authRevisionOld) { try root.auth("UserChangePassword", change) }
         app.metadata["token"] = "x" + token
         #expect(throws: V3Error.invalidAuthToken) { try app.write("/app/a") }
         withExtendedLifetime(cluster) {}

@@ -9,6 +9,7 @@ import V3Model
 
     /// Returns the error of a change that reaches a follower before the entries of `change` do.
     private func errorOfFollower(
+        _ method: String = "RoleAdd",
         before prepare: (KeysClient, _ follower: KeysClient) throws -> Void = { _, _ in },
         after change: (KeysClient, HTTPConnection) throws -> Void
     ) throws -> V3Error? {
@@ -20,7 +21,7 @@ import V3Model
         try prepare(leader, slow)
         proxy.set([Link(from: link.to, to: link.from): LinkRule(.held)])
         try change(leader, cluster.client(link.to))
-        let call = try slow.grpc.start(Self.service + "RoleAdd", AuthRoleAddRequest(name: "r"))
+        let call = try slow.grpc.start(Self.service + method, AuthRoleAddRequest(name: "r"))
         try slow.grpc.ping()
         proxy.set([:])
         return try withExtendedLifetime(cluster) {
@@ -33,8 +34,8 @@ import V3Model
         let _: HeaderResponse = try client.grpc.call(Self.service + method, request)
     }
 
-    @Test func aTokenEndsWithItsPassword() throws {
-        let error = try errorOfFollower { leader, follower in
+    @Test(arguments: ["RoleAdd", "RoleGet"]) func aTokenEndsWithItsPassword(method: String) throws {
+        let error = try errorOfFollower(method) { leader, follower in
             try auth("UserAdd", AuthUserAddRequest(name: "root", password: "p"), follower)
             try auth(
                 "UserGrantRole", AuthUserGrantRoleRequest(user: "root", role: "root"), follower)
@@ -47,6 +48,20 @@ import V3Model
             try auth("UserChangePassword", change, leader)
         }
         #expect(error == .invalidAuthToken)
+    }
+
+    @Test func v2sAuthGuardsItsMembersAtOnce() throws {
+        let proxy = try PeerProxy()
+        defer { proxy.stop() }
+        let (cluster, _, link) = try proxy.startCluster(["--bcrypt-cost", "4"])
+        let (leader, slow) = (try cluster.client(link.to), try cluster.client(link.from))
+        _ = try leader.json("PUT", "/v2/auth/users/root", #"{"user":"root","password":"p"}"#)
+        proxy.set([Link(from: link.to, to: link.from): LinkRule(.held)])
+        try #require(try leader.request("PUT", "/v2/auth/enable").status == 200)
+        try slow.send("DELETE", "/v2/members/1234")
+        _ = try cluster.client(link.from).request("GET", "/version")
+        proxy.set([:])
+        #expect(try slow.response(to: "DELETE").status == 401)
     }
 
     @Test func v2sAuthHoldsAtOnce() throws {

@@ -53,6 +53,36 @@ import V3Model
         try waitUntil("one contender") { try keys.range(RangeRequest(prefix: "n/")).count == 1 }
     }
 
+    @Test func aDeletedUserGetsNoLockAndSeesNoLeader() throws {
+        let server = try KeysCluster(["--bcrypt-cost", "4"])
+        let (root, ann) = (server.keys, try server.connect())
+        func auth(_ method: String, _ request: some WireMessage) throws {
+            let _: HeaderResponse = try root.grpc.call("/etcdserverpb.Auth/" + method, request)
+        }
+        for name in ["root", "ann"] {
+            try auth("UserAdd", AuthUserAddRequest(name: name, password: "p"))
+            try auth("UserGrantRole", AuthUserGrantRoleRequest(user: name, role: "root"))
+        }
+        try auth("AuthEnable", EmptyMessage())
+        for (client, name) in [(root, "root"), (ann, "ann")] {
+            let login: AuthenticateResponse = try client.grpc.call(
+                "/etcdserverpb.Auth/Authenticate", AuthenticateRequest(name: name, password: "p"))
+            client.grpc.metadata["token"] = login.token
+        }
+        let path = "/v3lockpb.Lock/Lock"
+        let held: LockResponse = try root.grpc.call(path, LockRequest(name: Self.name))
+        let waiting = try ann.contend(path, LockRequest(name: Self.name, lease: ann.grant(2)))
+        let observer = try ann.grpc.open("/v3electionpb.Election/Observe")
+        try observer.send(LeaderRequest(name: Self.name))
+        _ = try observer.receiveBytes()
+        try auth("UserDelete", AuthUserDeleteRequest(name: "ann"))
+        let _: UnlockResponse = try root.grpc.call(
+            "/v3lockpb.Lock/Unlock", UnlockRequest(key: held.key))
+        for stream in [waiting, observer] {
+            #expect(throws: V3Error.self) { try stream.receiveBytes() }
+        }
+    }
+
     /// The first member is paused, so it learns of the cancellation after the retry has the lock.
     @Test func aCancelledCallDoesNotTakeTheLockFromItsRetry() throws {
         let server = try KeysCluster(size: 3)

@@ -1,5 +1,3 @@
-internal import V3Store
-internal import StateMachine
 internal import ClientPort
 internal import Addresses
 internal import Cluster
@@ -20,14 +18,14 @@ extension ClientServer {
     /// - Parameters:
     ///   - rest: the path after `/v2/members`.
     ///   - isCurrent: whether the request has waited for a linearizable read. A member that lags
-    ///     may not know that the caller is root no longer.
+    ///     may not know that auth is on, or that the caller is root no longer.
     func changeMembers(
         _ request: ClientRequest, _ rest: UnsafeRawBufferPointer, ticket: Ticket, isCurrent: Bool
     ) -> Handling {
         if let instead = checkRoot(request, ticket: ticket) { return instead }
         do throws(MemberRequestError) {
             let change = try conf(request, rest)
-            guard isCurrent || !hasAuth else {
+            guard isCurrent else {
                 engine.readLinearizably(ticket: ticket)
                 return .waitsToRead()
             }
@@ -36,10 +34,6 @@ extension ClientServer {
         } catch {
             return .answer(answer(to: error))
         }
-    }
-
-    private var hasAuth: Bool {
-        if case .on = gate.mode { true } else { engine.v3Outline.users.isEnabled }
     }
 
     private func conf(

@@ -104,10 +104,12 @@ final class AuthService: V3Service {
         _ answer: @escaping (Request, Query) throws(V3Error) -> some WireMessage
     ) -> Method {
         v3.unary { [unowned v3] (call, request: Request, caller) in
-            v3.read(isSerializable: false, for: call) { view throws(V3Error) in
-                let header = v3.header(revision: view.keys.revision)
-                let query = Query(users: view.users, caller: caller, header: header)
-                call.reply(try answer(request, query))
+            v3.readOutline(isSerializable: false, for: call) { _ in
+                v3.confirm(caller, for: call) { caller throws(V3Error) in
+                    let header = v3.header(revision: v3.outline.revision)
+                    let query = Query(users: v3.outline.users, caller: caller, header: header)
+                    call.reply(try answer(request, query))
+                }
             }
         }
     }

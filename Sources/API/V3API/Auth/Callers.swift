@@ -38,7 +38,11 @@ final class Callers {
         }
         let isBearer = header.utf8.starts(with: "Bearer ".utf8)
         let token = isBearer ? String(decoding: header.utf8.dropFirst(7), as: UTF8.self) : header
-        if users.isEnabled, let caller = caller(of: token, users) { return then(.success(caller)) }
+        if users.isEnabled, let caller = caller(of: token, users) {
+            // A JWT of root would otherwise outlast its password, and could set another.
+            return then(
+                users.hasNewPassword(since: caller) ? .failure(.authRevisionOld) : .success(caller))
+        }
         // Another member may have given the token out, or even switched auth on, a moment ago.
         if mayWait, let simple = SimpleToken(token),
             simple.index >= v3.engine.appliedAt.raftIndex + (v3.outline.logMode.admitsEtcds ? 0 : 1)

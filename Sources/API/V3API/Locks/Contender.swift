@@ -114,17 +114,12 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
 
     /// A key that stays would get the lock, and its client would not know.
     private func submit(_ deletion: TxnRequest, attemptsLeft: Int) {
-        v3.submit(checking: deletion, by: laterCaller, for: nil) { [self] result in
+        v3.submit(checking: deletion, by: caller.afterWaiting, for: nil) { [self] result in
             guard case .failure(let error) = result, error.isPassing, attemptsLeft > 1 else {
                 return
             }
             v3.schedule(in: .seconds(1)) { self.submit(deletion, attemptsLeft: attemptsLeft - 1) }
         }
-    }
-
-    /// The caller after a wait, during which any user or role may have changed.
-    private var laterCaller: Caller {
-        caller.username.isEmpty ? caller : Caller(timeless: caller.username)
     }
 
     // MARK: - Steps
@@ -191,6 +186,11 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
         guard !hasWaited else {
             return v3.read(isSerializable: false, for: call) { [self] view in
                 guard view.keys.find(key)?.createRevision == revision else { return finishLost() }
+                do throws(V3Error) {
+                    try view.users.authorize(reading: queue.range, by: caller.afterWaiting)
+                } catch {
+                    return call.finish(error.ofLockService)
+                }
                 hasWaited = false
                 respond(createdAt: revision, at: view.keys.revision)
             }
@@ -211,7 +211,7 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
         let write = TxnRequest(compare: [isUnchanged], success: [.put(put)])
         var txn = TxnRequest(if: key, createdAt: revision, then: .txn(write))
         txn.success.append(.txn(TxnRequest(compare: [isOldest])))
-        v3.submit(checking: txn, by: laterCaller, for: call) { [self] result in
+        v3.submit(checking: txn, by: caller.afterWaiting, for: call) { [self] result in
             switch result {
             case .failure(let error): call.finish(error.ofLockService)
             case .success(let response) where response.succeeded:

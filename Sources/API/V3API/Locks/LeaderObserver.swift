@@ -14,13 +14,14 @@ final class LeaderObserver: ServerStream, WatchReceiver {
     /// Watches the leader's key, or the whole queue while that is empty.
     private var watcher: Watcher?
     private var hasLeader = false
+    private var caller = Caller()
 
     init(_ call: any Call, _ v3: V3Loop, _ hub: WatchHub) {
         (self.call, self.v3, self.hub) = (call, v3, hub)
     }
 
     func start(_ request: LeaderRequest, by caller: Caller) throws(V3Error) {
-        queue = LockQueue(name: request.name)
+        (queue, self.caller) = (LockQueue(name: request.name), caller.afterWaiting)
         v3.read(isSerializable: false, for: call) { [self] view throws(V3Error) in
             try view.users.authorize(reading: queue.range, by: caller)
             findLeader()
@@ -62,7 +63,17 @@ final class LeaderObserver: ServerStream, WatchReceiver {
     }
 
     private func report(_ leader: KeyValue, at revision: Int64) {
-        call.send(LeaderResponse(header: v3.header(revision: revision), kv: leader))
+        call.attempt { () throws(V3Error) in
+            try v3.outline.users.authorize(reading: queue.range, by: caller)
+            let header = v3.header(revision: revision)
+            guard leader.bytes.count > LargeResponse.copiedBytesMax(on: call) else {
+                return call.send(LeaderResponse(header: header, kv: leader))
+            }
+            var response = LargeResponse()
+            response.append(fieldsOf: LeaderResponse(header: header))
+            response.append(KeyList(.array([leader])), field: 2)
+            response.send(on: call)
+        }
     }
 
     private func watch(_ filter: EventFilter, after revision: Int64) {

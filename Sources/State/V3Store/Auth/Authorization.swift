@@ -7,6 +7,9 @@ extension Caller {
     /// A caller whose identity no change of users can end, such as the holder of a certificate. Its
     /// rights are those at the time of each check.
     package init(timeless username: String) { self.init(username: username, authRevision: .max) }
+
+    /// This caller after a wait, during which any user or role may have changed.
+    package var afterWaiting: Caller { username.isEmpty ? self : Caller(timeless: username) }
 }
 
 /// Returns the first key of a lease that is not before `from`, or nil.

@@ -49,6 +49,12 @@ package struct UserTable: Sendable {
     /// since.
     package func login(at index: UInt64) -> Login? { content.logins[index].flatMap(unlessVoid) }
 
+    /// Whether the caller has logged in before its user got the present password.
+    package func hasNewPassword(since caller: Caller) -> Bool {
+        caller.authRevision < revision
+            && caller.authRevision < account(caller.username)?.passwordRevision ?? 0
+    }
+
     /// Finds a recent login, for the member that has proposed it.
     package func login(withProof proof: String) -> Login? {
         content.logins.last(withProof: proof).flatMap(unlessVoid)
@@ -85,7 +91,8 @@ package struct UserTable: Sendable {
         case .disable:
             (isEnabled, content.logins) = (false, Logins())
             revision &+= 1
-        case .user(let name, let account):
+        case .user(let name, var account):
+            if account?.passwordIndex == index { account?.passwordRevision = revision &+ 1 }
             content.accounts.setUser(name, to: account)
             revision &+= 1
             return account?.user.roles.count ?? 0
