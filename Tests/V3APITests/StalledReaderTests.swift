@@ -40,6 +40,59 @@ extension LimitedMemberTests {
         withExtendedLifetime(watchers) {}
     }
 
+    /// Each stream encodes the past for itself.
+    @Test func stalledStreamsOfALargePastEventStayWithinTheLimit() throws {
+        let limited = try LimitedCluster(size: 1, limitMiB: 64)
+        let form = "value=" + String(repeating: "v", count: 900_000)
+        let writer = try limited.cluster.client(0)
+        _ = try writer.request("PUT", "/v2/keys/k", form: form)
+        let index = try #require(
+            writer.request("PUT", "/v2/keys/k", form: form).text.firstMatch(
+                of: /"modifiedIndex":(\d+)/)
+        ).1
+        let watchers = try (0..<250).map { _ in
+            let watcher = try limited.cluster.client(0)
+            try watcher.send("GET", "/v2/keys/k?wait=true&stream=true&waitIndex=\(index)")
+            _ = try? watcher.head()
+            return watcher
+        }
+        try limited.requireWithinLimit()
+        withExtendedLifetime(watchers) {}
+    }
+
+    @Test func observersShareTheLeadersValue() throws {
+        let limited = try LimitedCluster(size: 1, limitMiB: 64)
+        let (keys, name) = (try limited.keys(), Array("n".utf8))
+        let observers = try (0..<150).map { _ in
+            let stream = try keys.grpc.open("/v3electionpb.Election/Observe")
+            try stream.send(LeaderRequest(name: name))
+            return stream
+        }
+        try limited.keys().put("n/1", [0])
+        for observer in observers { _ = try observer.receiveBytes() }
+        try limited.keys().put("n/1", [UInt8](repeating: 1, count: 1_000_000))
+        for observer in observers {
+            let seen: LeaderResponse? = try observer.receive(timeout: .seconds(120))
+            #expect(seen?.kv?.value.count == 1_000_000)
+        }
+        try limited.requireWithinLimit()
+    }
+
+    /// Without a quorum, each request waits for its read also after its client has given up.
+    @Test func cancelledRequestsStayCounted() throws {
+        let limited = try LimitedCluster(size: 2, limitMiB: 64)
+        try limited.keys().put("k")
+        limited.kill(1)
+        let request = RangeRequest(key: [UInt8](repeating: 1, count: 1_000_000))
+        for _ in 0..<100 {
+            let keys = try limited.keys()
+            let call = try keys.grpc.start("/etcdserverpb.KV/Range", request)
+            try keys.grpc.ping()
+            call.cancel()
+        }
+        try limited.requireWithinLimit()
+    }
+
     @Test func readersThatHalfCloseStayCounted() throws {
         let limited = try LimitedCluster(size: 1, limitMiB: 64)
         let form = "value=" + String(repeating: "v", count: 900_000)

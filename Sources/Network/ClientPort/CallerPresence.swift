@@ -5,6 +5,7 @@ package import MemberEngine
 package struct CallerPresence {
     private var write: (ticket: Ticket, engine: EngineAccess)?
     private var inputEnd: InputEnd?
+    private var request: Budget.Share?
 
     package init() {}
 
@@ -15,8 +16,15 @@ package struct CallerPresence {
 
     /// A call has one write at a time.
     package mutating func proposed(_ ticket: Ticket, to engine: EngineAccess) {
-        write = (ticket, engine)
+        (write, request) = ((ticket, engine), nil)
         if inputEnd != nil { engine.abandon(ticket, .inputEnded) }
+    }
+
+    /// Charges a request until its write is proposed, or else for as long as its call is in memory.
+    package mutating func holdUnlessProposed(_ bytes: Int, of budget: Budget) {
+        guard write == nil else { return }
+        request = Budget.Share(of: budget)
+        request?.resize(to: bytes)
     }
 
     package mutating func answered() { write = nil }

@@ -22,6 +22,7 @@ final class EventBlock {
     fileprivate var isCached = false
     /// The channels that hold a slice of `text`. Another encoding would only double the memory.
     private var sharerCount = 0
+    private var sharedBytes = 0
 
     init(_ events: [Event]) {
         self.events = events
@@ -61,11 +62,19 @@ final class EventBlock {
         return (ends[last], last + 1)
     }
 
-    func beginSharing() { sharerCount += 1 }
+    /// Returns the bytes that the first sharer makes stay. The block may be cleared already.
+    func beginSharing(_ text: ByteBuffer) -> Int {
+        sharerCount += 1
+        guard sharerCount == 1 else { return 0 }
+        sharedBytes = text.capacity
+        return sharedBytes
+    }
 
-    func endSharing() {
+    /// Returns those bytes to the last sharer.
+    func endSharing() -> Int {
         sharerCount -= 1
         dropUnusedText()
+        return sharerCount == 0 ? sharedBytes : 0
     }
 
     fileprivate func dropUnusedText() {

@@ -21,6 +21,7 @@ final class EventSender {
     private var watches = WatchTable<V2Connection>()
     private let feeds: Feeds
     private var cache = BlockCache()
+    private let texts = SharedTexts()
     /// At most one for each connection.
     private var pollsWaiting = NotificationQueue()
     /// Streams that have events to send, in the order of their turns.
@@ -207,12 +208,15 @@ final class EventSender {
     }
 
     private func queue(_ bytes: ByteBuffer, of block: EventBlock, for stream: EventStream) {
-        let shared = bytes.readableBytes > Self.copiedBytesMax ? block : nil
-        shared?.beginSharing()
+        let isShared = bytes.readableBytes > Self.copiedBytesMax
+        if isShared {
+            texts.add(
+                stream, holding: bytes, of: block, bytesMax: configuration.http.requestMemory.limit)
+        }
         stream.state = .blocked
-        let queued = shared == nil ? ByteBuffer(bytes: bytes.readableBytesView) : bytes
+        let queued = isShared ? bytes : ByteBuffer(bytes: bytes.readableBytesView)
         stream.connection?.http.sendThroughChannel(queued) { [self] isSent in
-            shared?.endSharing()
+            texts.remove(stream)
             guard isSent else { return }
             stream.state = .idle
             wake(stream)

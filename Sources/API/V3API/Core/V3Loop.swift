@@ -55,6 +55,7 @@ package final class V3Loop {
         for service in services { methods.merge(service.methods) { first, _ in first } }
         methods = V2RootGuard(v3: self).guarding(methods)
         methods = CallGate(v3: self).guarding(methods)
+        methods = WaitingRequests(member: member).guarding(methods)
         if let audit { methods = AuditedCall.wrapping(methods, audit) }
         let (bound, interval) = (NIOLoopBound(self, eventLoop: loop.eventLoop), Self.tickInterval)
         ticker = loop.eventLoop.scheduleRepeatedTask(initialDelay: interval, delay: interval) { _ in
@@ -94,18 +95,32 @@ package final class V3Loop {
         .unary { [unowned self] call, bytes in
             do throws(V3Error) {
                 try admit(call, onLearner: onLearner)
+                // A token can wait for its check, and a decoded transaction can be 40 times larger.
+                if Request.self == TxnRequest.self, bytes.count > 256, call.metadata.token != nil {
+                    let copy = Array(bytes)
+                    return identify(call) { [self] caller in
+                        call.attempt { () throws(V3Error) in
+                            serve(call, try copy.span.bytes.withUnsafeBytes(decode), caller, body)
+                        }
+                    }
+                }
                 let request: Request = try decode(bytes)
                 if audit == nil, isAnonymous(call) { return try body(call, request, Caller()) }
-                identify(call) { [audit] caller in
-                    // A deadline may have passed meanwhile. Its code says that nothing was written.
-                    guard call.isOpen else { return }
-                    if audit != nil { (call as? AuditedCall)?.describe(request, by: caller) }
-                    call.attempt { () throws(V3Error) in try body(call, request, caller.get()) }
-                }
+                identify(call) { [self] caller in serve(call, request, caller, body) }
             } catch {
                 call.finish(error)
             }
         }
+    }
+
+    private func serve<Request: WireMessage>(
+        _ call: any Call, _ request: Request, _ caller: Result<Caller, V3Error>,
+        _ body: (any Call, Request, Caller) throws(V3Error) -> Void
+    ) {
+        // A deadline may have passed meanwhile. Its code says that nothing was written.
+        guard call.isOpen else { return }
+        if audit != nil { (call as? AuditedCall)?.describe(request, by: caller) }
+        call.attempt { () throws(V3Error) in try body(call, request, caller.get()) }
     }
 
     func admit(_ call: any Call, onLearner: Bool = false) throws(V3Error) {

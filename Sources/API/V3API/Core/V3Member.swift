@@ -13,6 +13,8 @@ package final class V3Member: Sendable {
     /// The keys that the compares of this member's waiting writes visit. Later writes wait for
     /// them on all members, and every replay repeats them.
     let comparedKeys = Budget(limit: comparedKeysMax)
+    /// See `WaitingRequests`.
+    let waitingRequests = Budget(limit: .max)
 
     /// The default of `--max-txn-ops` times a million keys.
     static let comparedKeysMax = 128 << 20

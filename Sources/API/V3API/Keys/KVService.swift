@@ -209,7 +209,12 @@ final class KVService: V3Service {
             reply(response, to: call, LargeResponse.init)
         case .txn(var response):
             response.header = v3.header(revision: response.header.revision)
-            reply(response, to: call, LargeResponse.init)
+            reply(response, to: call) { response in
+                var large = LargeResponse(response)
+                large.memory = v3.makeMemoryShare()
+                large.memory?.resize(to: response.responses.count * ResponseMemory.operationBytes)
+                return large
+            }
         case .done(let revision):
             call.reply(CompactionResponse(header: v3.header(revision: revision)))
         case .leaseGrant, .alarm: call.finish(V3Error.unexpectedResult)

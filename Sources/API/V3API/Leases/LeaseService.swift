@@ -103,7 +103,11 @@ final class LeaseService: V3Service {
         by caller: Caller
     ) {
         let (count, header) = (view.keys.leaseCount, v3.header(revision: view.keys.revision))
-        v3.walk(keysCount: count, for: call) { [memory = v3.makeMemoryShare()] () throws(V3Error) in
+        let memory = v3.makeMemoryShare()
+        // The next renewal copies the deadlines, while this call may wait for its walk.
+        let copyBytes = deadlines.count * MemoryLayout<LeaseDeadlines.Deadline>.stride
+        do { try memory.requireAtMost(copyBytes) } catch { return call.finish(error) }
+        v3.walk(keysCount: count, for: call) { () throws(V3Error) in
             for lease in view.keys.leases {
                 try view.authorize(readingKeysOf: lease.id, by: caller)
             }

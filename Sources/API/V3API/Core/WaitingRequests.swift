@@ -1,0 +1,30 @@
+internal import ClientPort
+internal import GRPCServer
+internal import V3Model
+
+/// Limits the memory of large requests that wait for a read, a password or the first write.
+///
+/// A transport counts neither a write nor a call that its client has given up. The engine counts a
+/// write only from its proposal on.
+struct WaitingRequests {
+    /// The engine limits the number of smaller ones.
+    private static let smallBytes = 512
+
+    let member: V3Member
+
+    func guarding(_ methods: [String: Method]) -> [String: Method] {
+        let (waiting, memory) = (member.waitingRequests, member.settings.requestMemory)
+        return methods.mapValues { method in
+            guard case .unary(let serve) = method else { return method }
+            return .unary { call, bytes in
+                guard bytes.count > Self.smallBytes else { return serve(call, bytes) }
+                guard waiting.used <= memory.limit else {
+                    return call.finish(V3Error.tooManyRequests)
+                }
+                serve(call, bytes)
+                // A request can be there as bytes, and decoded.
+                if call.isOpen { call.presence.holdUnlessProposed(2 * bytes.count, of: waiting) }
+            }
+        }
+    }
+}
