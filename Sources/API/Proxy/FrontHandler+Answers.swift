@@ -39,7 +39,13 @@ extension FrontHandler {
                 uri.hasPrefix("/v2")
                 ? !current.exchange.isRepeatable
                 : ["/put", "/deleterange"].contains(where: uri.hasSuffix)
-            server.keysAnswered(by: backend.url, head.status.code, isWrite: isWrite)
+            let status = head.status.code
+            // With 429, v3 refuses writes at a member's limits.
+            if status >= 500 || (status == 429 && (isWrite || uri.hasSuffix("/txn"))) {
+                server.keysRefused(by: backend.url, outlastsGaps: isWrite && uri.hasPrefix("/v2"))
+            } else if status < 300, isWrite {
+                server.keysWritten()
+            }
         }
         self.current = nil
         current.exchange.answered()

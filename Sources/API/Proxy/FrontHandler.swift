@@ -53,7 +53,7 @@ final class FrontHandler: ChannelDuplexHandler {
     var hasInputEnded = false
     private var partsInRead = 0
     /// The parsed bytes of the requests that are not answered yet.
-    private var parsedBytes = 0
+    private var parsed = (heads: 0, bodies: 0)
     /// This connection's share of `ProxyServer.requestBytes`.
     private var chargedBytes = 0
     var timeouts: ConnectionTimeouts
@@ -115,10 +115,10 @@ final class FrontHandler: ChannelDuplexHandler {
         let part = unwrapInboundIn(data)
         switch part {
         case .head(let head):
-            parsedBytes += head.headers.reduce(head.uri.utf8.count) {
+            parsed.heads += head.headers.reduce(head.uri.utf8.count) {
                 $0 + $1.name.utf8.count + $1.value.utf8.count
             }
-        case .body(let bytes): parsedBytes += bytes.readableBytes
+        case .body(let bytes): parsed.bodies += bytes.readableBytes
         case .end: break
         }
         queue.append(part)
@@ -141,8 +141,10 @@ final class FrontHandler: ChannelDuplexHandler {
 
     /// The decoder has two copies of an unfinished head. Only a part of a long body is kept.
     private func chargeRequests() {
-        if current == nil, queue.isEmpty { parsedBytes = 0 }
-        let kept = min(parsedBytes, server.keptBytesMax + server.configuration.port.headerBytesMax)
+        if current == nil, queue.isEmpty { parsed = (0, 0) }
+        let kept =
+            min(parsed.heads, 2 * server.configuration.port.headerBytesMax)
+            + min(parsed.bodies, server.keptBytesMax)
         let bytes = context == nil ? 0 : kept + 2 * leftover.heldBytes
         server.requestBytes += bytes - exchange(&chargedBytes, with: bytes)
     }

@@ -222,7 +222,7 @@ package final class ProxyServer {
 
     /// In nanoseconds. A shorter wait or run of errors says nothing about a member.
     static let patienceMin: Int64 = 900_000_000
-    /// A failed read after a longer time begins a new run.
+    /// After a longer time, an error begins a new run.
     private static let refusalGapMax: Int64 = 60_000_000_000
 
     var candidates: [EndpointURL] { selector.candidates(now: now) }
@@ -277,17 +277,18 @@ package final class ProxyServer {
 
     /// A member with a fault of its own refuses at once. Any member refuses some requests, so only
     /// errors without a successful write between them count.
-    func keysAnswered(by url: EndpointURL, _ status: UInt, isWrite: Bool) {
-        if status < 300, isWrite { refusing = nil }
-        // With 429, v3 refuses writes at a member's limits.
-        guard status >= 500 || (status == 429 && isWrite) else { return }
+    ///
+    /// - Parameter outlastsGaps: the proxy would have noticed each successful write of this client.
+    func keysRefused(by url: EndpointURL, outlastsGaps: Bool) {
         let run = refusing.flatMap {
-            $0.url == url && (isWrite || now - $0.last < Self.refusalGapMax) ? $0 : nil
+            $0.url == url && (outlastsGaps || now - $0.last < Self.refusalGapMax) ? $0 : nil
         }
         let since = run?.since ?? now
         refusing = now - since < Self.patienceMin ? (url, since, now) : nil
         if refusing == nil { selector.demote(url) }
     }
+
+    func keysWritten() { refusing = nil }
 
     func refused(_ refusal: Refusal, _ method: String) {
         meter.refused(method, refusal.label)

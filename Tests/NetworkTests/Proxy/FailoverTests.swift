@@ -98,6 +98,14 @@ import Testing
         for client in clients { try await client.send("GET \(path)") }
         try await Poll.until("a cut") { clients.contains(where: \.isClosed) }
         for client in clients { await client.close() }
+        let put =
+            "PUT /v2/keys/a HTTP/1.1\r\nHost: h\r\nConnection: close\r\n"
+            + "Content-Length: 900000\r\n\r\n"
+        // The proxy keeps only the beginning of a body.
+        try await Poll.until("a write") {
+            (try? await proxy.ask(put + String(repeating: "v", count: 900_000)))?.hasSuffix("here")
+                == true
+        }
         // Closed connections and answered requests give their memory back.
         for _ in 0..<10 {
             try await Poll.until("a response") {
