@@ -168,7 +168,12 @@ import Testing
     func aNamedLogIsReplacedInItsPlace(path: String) throws {
         let cluster = try KvdCluster(size: 2)
         let flags = ["--wal-dir=\(cluster.folder.path(path))"]
-        try recover(cluster, lose(cluster, flags: flags), flags: flags)
+        let (kvctl, backup) = (
+            try lose(cluster, flags: flags), cluster.folder.path("\(path)/monday")
+        )
+        try kvctl.expect("touch \(backup)", "")
+        try recover(cluster, kvctl, flags: flags)
+        if path == "log" { try kvctl.expect("test -e \(backup)", "") }
     }
 
     @Test func aLinkedLogStaysOnItsDisk() throws {

@@ -216,6 +216,17 @@ import Testing
             "3\n4\n")
     }
 
+    @Test func aDirectoryGetsNoTTLThatEndsKeptKeys() throws {
+        let (cluster, kvctl) = try KvctlSession.started()
+        defer { withExtendedLifetime(cluster) {} }
+        try kvctl.expect("kvctl mkdir /d --ttl 900; kvctl set /a 1", "")
+        try kvctl.expect(
+            """
+            kvctl updatedir /d; kvctl set /d/new 1
+            kvctl undo /d --to \(try number("/a", kvctl, 2)) -y >said
+            """, "", status: 1, errors: "/d would expire with the keys")
+    }
+
     @Test func v2IsExactOrRefused() throws {
         let (cluster, kvctl) = try KvctlSession.started()
         try kvctl.expect(
@@ -233,6 +244,11 @@ import Testing
         for source in ["", "--from \(cluster.setups[0].dataDirectory)"] {
             try kvctl.expect("\(undo) /t/lock \(source)", "", status: 1, errors: "had a TTL")
         }
+        try kvctl.expect(
+            """
+            kvctl backup v2 2>said; kvctl set --api 3 k 1
+            kvctl undo --api 3 k --from v2 --prune -y
+            """, "", status: 1, errors: "has no v3 data")
         try kvctl.expect(
             """
             kvctl set --api 3 k 1; ETCDCTL_API=3 etcdctl snapshot save s.db >said 2>&1

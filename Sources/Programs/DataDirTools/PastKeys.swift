@@ -62,6 +62,12 @@ package struct PastKeys: Sendable {
         )
         restoration.lineage = lineage
         let (state, notes) = try restoration.load(storage, Progress(nil))
+        // The `.snap` of an etcd 3 would pass for an empty key space.
+        if isV3, !state.usesV3, try storage.lookUp(path) == .file {
+            throw DumpError(
+                "\(path) has no v3 data. Give a data dir, the archive or a file from `etcdctl "
+                    + "snapshot save`.")
+        }
         (keys, self.notes) = ([:], notes)
         let view = state.v3.view.keys
         number = isV3 ? UInt64(clamping: view.revision) : state.storeIndex

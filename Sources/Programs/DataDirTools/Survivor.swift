@@ -158,7 +158,11 @@ package struct Survivor {
         in wal: String, from new: String, _ hiddenName: String, _ storage: some FileStorage
     ) throws(StorageError) {
         try storage.createDirectories("\(wal)/\(hiddenName)")
-        for name in try storage.list(wal) where !FileSystemNames.contains(name) {
+        // The operator may keep backups there, too.
+        for name in try storage.list(wal)
+        where WALSegmentName(name) != nil
+            || (name.hasSuffix(".tmp") && !FileSystemNames.contains(name))
+        {
             try storage.rename("\(wal)/\(name)", to: "\(wal)/\(hiddenName)/\(name)")
         }
         try storage.syncDirectory("\(wal)/\(hiddenName)")

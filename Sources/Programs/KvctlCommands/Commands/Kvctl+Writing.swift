@@ -160,7 +160,13 @@ extension Kvctl {
 extension GroupedKeyCommand where Arguments == DirectoryArguments {
     /// v2 applies a directory's change to a key too, which loses its value.
     fileprivate func requireNoKey(_ path: String, _ client: KVClient) async throws {
-        guard (try? await client.get(path, quorum: true).node)?.isDirectory == false else { return }
+        do throws(KVClientError) {
+            guard try await !client.get(path, quorum: true).node.isDirectory else { return }
+        } catch {
+            // The change reports these itself. A role may write what it cannot read.
+            if [.keyNotFound, .notADirectory, .unauthorized].contains(error.code) { return }
+            throw error
+        }
         throw CommandError("\(path) is a key, not a directory. Use refresh, set or rm.")
     }
 

@@ -30,7 +30,9 @@ final class LateWrites: Sendable {
             let isSettled = try await pass.correct(key, after: doubt.kinds)
             doubts.withLock { if $0[key]?.dueAt == doubt.dueAt { $0[key] = nil } }
             // The write of a newer change may have come before the correction.
-            if !isSettled { expect(key) }
+            guard !isSettled else { continue }
+            expect(key)
+            if doubt.kinds.contains(.directory) { expect(key, .treeRemoval) }
         }
     }
 }

@@ -80,7 +80,12 @@ final class MirroredLeases: Sendable {
         } catch {
             guard error.status == .leaseNotFound else { throw error }
             let request = LeaseGrantRequest(ttl: lease.ttl.components.seconds, id: id.rawValue)
-            let _: LeaseGrantResponse = try await target.write("lease/grant", request)
+            do throws(V3ClientError) {
+                let _: LeaseGrantResponse = try await target.write("lease/grant", request)
+            } catch {
+                // A correction of a late write may have granted it meanwhile.
+                guard error.status?.message == V3Error.leaseExists.message else { throw error }
+            }
             granted.withLock { _ = $0.insert(id) }
         }
         dueAt.withLock { $0[id] = .now + lease.ttl / 3 }

@@ -225,12 +225,16 @@ final class TreePass: MirrorPass {
         // The source has other bytes in the place of this character.
         guard !key.description.unicodeScalars.contains("\u{FFFD}") else { return true }
         let root = try await present(key)
+        var isLost =
+            kinds.contains(.directory) && root?.isDirectory == true && target.hasDirectories
+        if isLost { isLost = try await target.contents(of: key).isEmpty }
         do {
             try await rewrite(key, as: root, after: kinds)
         } catch is CommandError where purpose == .following {
             // A pending change turns the key or a parent into a directory, or the reverse.
         }
-        if kinds.contains(.treeRemoval), let root {
+        // A late TTL can have removed a directory, too.
+        if kinds.contains(.treeRemoval) || isLost, let root {
             emptied.recordRemoval(of: key)
             for (child, node) in nodes(root.descendants) {
                 writer.late.expect(child, MirrorBatch.Change.put(node).kind)

@@ -43,6 +43,11 @@ struct UndoPlan {
         let present: KeyVersion?
 
         var removesDirectory: Bool { present?.isDirectory == true && old?.isDirectory != true }
+
+        var endsDirectorySooner: Bool {
+            guard let present, present.isDirectory, let end = old?.expiration else { return false }
+            return end < present.expiration ?? .max
+        }
     }
 
     /// A write that was not made.
@@ -87,10 +92,16 @@ struct UndoPlan {
         unknown = past.refreshed.subtracting(steps.map(\.key))
             .sorted { $0.lexicographicallyPrecedes($1) }
             .map { Miss(key: $0, refusal: "it was refreshed, and only --from has its old TTL.") }
+        let keeping = Set(
+            steps.filter { $0.action == .keep }.flatMap { ByteString($0.key).parents })
         obstacles = self.steps.filter(\.action.writes).compactMap { step in
             let key = ByteString(step.key)
             if occupied.contains(step.key) {
                 return "\(key) has become a directory. --prune removes it with its keys."
+            }
+            if step.endsDirectorySooner, keeping.contains(step.key) {
+                return "\(key) would expire with the keys that were made in it since. --prune "
+                    + "removes them."
             }
             if let old = step.old {
                 return old.isKeyLossy || old.isValueLossy ? Self.needsFiles(key) : nil
