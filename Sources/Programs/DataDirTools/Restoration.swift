@@ -302,7 +302,9 @@ package struct Restoration {
             return EtcdMode.Record(hasV3: hasV3, rules: hasV3 ? .etcd3 : .undecided)
         }
         return try DumpError.catching { () throws(StorageError) in
-            try ModeFile(in: member, storage: storage).read().merging(EtcdMode.Record(hasV3: hasV3))
+            try ModeFile(in: member, storage: storage).read()
+                .merging(ModeFile(in: "\(member)/snap", storage: storage).read())
+                .merging(EtcdMode.Record(hasV3: hasV3))
         }
     }
 

@@ -151,9 +151,20 @@ package final class AuditLog: Sendable {
         let file = open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY, 0o600)
         guard file >= 0 else { return String(cString: strerror(errno)) }
         defer { close(file) }
+        let all = lines
         while !lines.isEmpty {
             let count = lines.withUnsafeBytes { Glibc.write(file, $0.baseAddress, $0.count) }
-            guard count > 0 || errno == EINTR else { return String(cString: strerror(errno)) }
+            guard count > 0 || errno == EINTR else {
+                let reason = String(cString: strerror(errno))
+                // The rest of a line would begin the next file, or be missing after a restart.
+                let start =
+                    all[..<lines.startIndex].lastIndex(of: 0x0a).map { $0 + 1 } ?? all.startIndex
+                let end = lseek(file, 0, SEEK_CUR) - (lines.startIndex - start)
+                if start < lines.startIndex, end >= 0, ftruncate(file, end) == 0 {
+                    lines = all[start...]
+                }
+                return reason
+            }
             lines = lines.dropFirst(max(0, count))
         }
         return nil
