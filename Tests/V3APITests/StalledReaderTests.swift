@@ -60,6 +60,31 @@ extension LimitedMemberTests {
         withExtendedLifetime(watchers) {}
     }
 
+    /// One confirmation of the leader releases all reads, and a listing begins at once.
+    @Test(arguments: ["d/k?quorum=true", "d?quorum=true"])
+    func largeReadsThatBeginTogetherStayWithinTheLimit(target: String) throws {
+        let limited = try LimitedCluster(size: 2, limitMiB: 64)
+        let (leader, form) = (
+            try limited.leader(), "value=" + String(repeating: "v", count: 900_000)
+        )
+        for key in ["k", "l"] {
+            let put = try limited.cluster.client(leader).request(
+                "PUT", "/v2/keys/d/\(key)", form: form)
+            try #require(put.status == 201)
+        }
+        limited.cluster.members[1 - leader]?.kill(SIGSTOP)
+        let readers = try (0..<150).map { _ in
+            let reader = try limited.cluster.client(leader)
+            try reader.send("GET", "/v2/keys/\(target)")
+            return reader
+        }
+        _ = try limited.cluster.client(leader).request("GET", "/version")
+        limited.cluster.members[1 - leader]?.kill(SIGCONT)
+        let statuses = readers.map { try? $0.head().status }
+        #expect(statuses.contains(200))
+        try limited.requireWithinLimit()
+    }
+
     @Test func observersShareTheLeadersValue() throws {
         let limited = try LimitedCluster(size: 1, limitMiB: 64)
         let (keys, name) = (try limited.keys(), Array("n".utf8))
@@ -79,14 +104,15 @@ extension LimitedMemberTests {
     }
 
     /// Without a quorum, each request waits for its read also after its client has given up.
-    @Test func cancelledRequestsStayCounted() throws {
+    @Test(arguments: ["Range", "RangeStream"])
+    func cancelledRequestsStayCounted(method: String) throws {
         let limited = try LimitedCluster(size: 2, limitMiB: 64)
         try limited.keys().put("k")
         limited.kill(1)
         let request = RangeRequest(key: [UInt8](repeating: 1, count: 1_000_000))
         for _ in 0..<100 {
             let keys = try limited.keys()
-            let call = try keys.grpc.start("/etcdserverpb.KV/Range", request)
+            let call = try keys.grpc.start("/etcdserverpb.KV/\(method)", request)
             try keys.grpc.ping()
             call.cancel()
         }

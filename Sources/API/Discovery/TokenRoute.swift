@@ -67,7 +67,8 @@ enum TokenRoute: Equatable {
 
     /// Returns the first value of a field in a query or form, without decoding escapes.
     static func value(of field: String, in form: String) -> String? {
-        for pair in form.split(separator: "&") {
+        // A form can have millions of fields.
+        for pair in String(decoding: form.utf8.prefix(4096), as: UTF8.self).split(separator: "&") {
             let parts = pair.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
             if parts[0] == field { return parts.count == 2 ? String(parts[1]) : "" }
         }

@@ -38,5 +38,6 @@ struct TokenState: Equatable {
 }
 
 extension Node {
-    fileprivate var text: String { withValue { String(decoding: $0, as: UTF8.self) } }
+    /// Only the beginning, because each registration copies all values of its token.
+    fileprivate var text: String { withValue { String(decoding: $0.prefix(1024), as: UTF8.self) } }
 }

@@ -101,6 +101,7 @@ final class V2Connection: ConnectionRoutes {
             paused?.lookup = lookup
         case .waitsForStore, .waitsForCheck: pause(request, number, mayReadAfter: false)
         case .watch(let query, let access): begin(query, access: access, request.framing, number)
+        case .stream where lacksMemory(for: number): send(server.refusalForMemory(), number)
         case .stream(let start): open(start, request.framing, number)
         default: carryOut(handling, number)
         }
@@ -171,9 +172,11 @@ final class V2Connection: ConnectionRoutes {
 
     /// Sends an answer with the body in `ClientServer.body`.
     func send(_ answer: Answer, _ number: UInt32) {
+        let isLarge = server.body.count > Self.smallAnswerBytes
         guard let note = http.send(answer, body: server.body.bytes, number) else { return }
         server.meter.countAnswered(RequestStart(note), answer.status)
         if server.isObserved { observe(answer, note, number) }
+        if isLarge { http.chargeAnswers() }
     }
 
     /// Sends a report that the request `number` asked for. Returns false if the client is gone.

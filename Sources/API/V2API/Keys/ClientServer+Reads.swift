@@ -116,7 +116,9 @@ extension ClientServer {
         swap(&writer, &listing)
         return .stream(
             BodyOpening(
-                answer: answer, stream: ListingStream(begun: Array(body.bytes), writer)))
+                answer: answer,
+                stream: ListingStream(
+                    begun: Array(body.bytes), writer, configuration.http.requestMemory)))
     }
 }
 
@@ -129,10 +131,13 @@ private final class ListingStream: BodyStream, @unchecked Sendable {
     private var writer: ListingWriter
     private var piece = ByteWriter(capacity: ListingWriter.pieceBytesMax + 4096)
     private var isDone = false
+    private let memory: Budget.Share
 
-    init(begun: [UInt8], _ writer: consuming ListingWriter) {
+    init(begun: [UInt8], _ writer: consuming ListingWriter, _ budget: Budget) {
         self.begun = begun
         self.writer = writer
+        memory = Budget.Share(of: budget)
+        memory.resize(to: begun.count + piece.room)
     }
 
     func next() -> [UInt8]? {
@@ -140,6 +145,7 @@ private final class ListingStream: BodyStream, @unchecked Sendable {
         guard !isDone else { return nil }
         piece.removeAll()
         isDone = writer.resume(into: &piece)
+        memory.resize(to: piece.count + piece.room)
         return Array(piece.bytes)
     }
 }

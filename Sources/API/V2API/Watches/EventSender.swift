@@ -21,7 +21,7 @@ final class EventSender {
     private var watches = WatchTable<V2Connection>()
     private let feeds: Feeds
     private var cache = BlockCache()
-    private let texts = SharedTexts()
+    private let texts = UnsentTexts()
     /// At most one for each connection.
     private var pollsWaiting = NotificationQueue()
     /// Streams that have events to send, in the order of their turns.
@@ -39,6 +39,8 @@ final class EventSender {
     private static let framedBytes = 16 << 10
     /// A channel gets a copy of up to so many bytes, because a slice would keep the whole block.
     private static let copiedBytesMax = 32 << 10
+    /// The number of connections limits the memory of such copies.
+    private static let uncountedBytesMax = 2 << 10
 
     init(_ loop: ClientLoop, _ configuration: ClientServerConfiguration) {
         (self.loop, self.configuration, feeds) = (loop, configuration, Feeds(loop))
@@ -152,8 +154,9 @@ final class EventSender {
     private func send(_ notification: Notification) {
         let id = WatchID(rawValue: notification.watcher.rawValue)
         guard let connection = watches[id] else { return }
+        let isFirst = !sharedEvent.has(notification.event)
         sharedEvent.encode(notification.event, wallOffset: loop.engine.wallOffset)
-        connection.endWatch(sharedEvent)
+        connection.endWatch(sharedEvent, isFirst: isFirst)
     }
 
     // MARK: - Streams
@@ -209,12 +212,12 @@ final class EventSender {
 
     private func queue(_ bytes: ByteBuffer, of block: EventBlock, for stream: EventStream) {
         let isShared = bytes.readableBytes > Self.copiedBytesMax
-        if isShared {
-            texts.add(
-                stream, holding: bytes, of: block, bytesMax: configuration.http.requestMemory.limit)
+        let queued = isShared ? bytes : ByteBuffer(bytes: bytes.readableBytesView)
+        if queued.readableBytes > Self.uncountedBytesMax {
+            let limit = configuration.http.requestMemory.limit
+            texts.add(stream, holding: queued, of: isShared ? block : nil, bytesMax: limit)
         }
         stream.state = .blocked
-        let queued = isShared ? bytes : ByteBuffer(bytes: bytes.readableBytesView)
         stream.connection?.http.sendThroughChannel(queued) { [self] isSent in
             texts.remove(stream)
             guard isSent else { return }

@@ -27,9 +27,11 @@ struct SharedEvent {
         var writer = ByteWriter()
     }
 
+    func has(_ event: Event) -> Bool { id == event.id }
+
     /// Does nothing if `event` is the one encoded last.
     mutating func encode(_ event: Event, wallOffset: Int64) {
-        if id == event.id { return }
+        if has(event) { return }
         self.event = event
         id = event.id
         scratch.writer.removeAll()

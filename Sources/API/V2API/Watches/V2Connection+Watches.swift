@@ -125,6 +125,7 @@ extension V2Connection {
         server.events.sharedEvent.forget()
         http.write(bytes)
         finishWatch()
+        http.chargeAnswers()
     }
 
     /// Asks for the next part of a stream's past. The history may hold a hundred megabytes.
@@ -143,9 +144,12 @@ extension V2Connection {
     }
 
     /// Ends the response with the text in `last`: an error, or the event of a long poll.
-    func endWatch(_ last: SharedEvent) {
+    ///
+    /// - Parameter isFirst: this connection is charged for the text, which later ones share.
+    func endWatch(_ last: SharedEvent, isFirst: Bool = false) {
         guard let watch else { return }
-        http.write(shared: last.slice(isStream: false, isUnchunked: watch.isUnchunked))
+        http.write(
+            shared: last.slice(isStream: false, isUnchunked: watch.isUnchunked), isCharged: isFirst)
         finishWatch()
     }
 

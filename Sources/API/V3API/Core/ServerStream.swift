@@ -54,6 +54,10 @@ private final class SingleRequestHandler<Stream: ServerStream>: CallHandler {
 
     func receive(_ message: UnsafeRawBufferPointer) {
         guard !exchange(&hasRequest, with: true) else { return }
+        WaitingRequests(member: v3.member).serve(call, bytes: message.count) { start(message) }
+    }
+
+    private func start(_ message: UnsafeRawBufferPointer) {
         let request: Stream.Request
         do { request = try v3.decode(message) } catch { return call.finish(error) }
         v3.identify(call) { [call, stream] caller in

@@ -13,18 +13,20 @@ struct WaitingRequests {
     let member: V3Member
 
     func guarding(_ methods: [String: Method]) -> [String: Method] {
-        let (waiting, memory) = (member.waitingRequests, member.settings.requestMemory)
-        return methods.mapValues { method in
-            guard case .unary(let serve) = method else { return method }
-            return .unary { call, bytes in
-                guard bytes.count > Self.smallBytes else { return serve(call, bytes) }
-                guard waiting.used <= memory.limit else {
-                    return call.finish(V3Error.tooManyRequests)
-                }
-                serve(call, bytes)
-                // A request can be there as bytes, and decoded.
-                if call.isOpen { call.presence.holdUnlessProposed(2 * bytes.count, of: waiting) }
-            }
+        methods.mapValues { method in
+            guard case .unary(let body) = method else { return method }
+            return .unary { call, bytes in serve(call, bytes: bytes.count) { body(call, bytes) } }
         }
+    }
+
+    @inline(__always)
+    func serve(_ call: any Call, bytes: Int, by body: () -> Void) {
+        guard bytes > Self.smallBytes else { return body() }
+        guard member.waitingRequests.used <= member.settings.requestMemory.limit else {
+            return call.finish(V3Error.tooManyRequests)
+        }
+        body()
+        // A request can be there as bytes, and decoded.
+        if call.isOpen { call.presence.holdUnlessProposed(2 * bytes, of: member.waitingRequests) }
     }
 }

@@ -212,7 +212,7 @@ final class KVService: V3Service {
             reply(response, to: call) { response in
                 var large = LargeResponse(response)
                 large.memory = v3.makeMemoryShare()
-                large.memory?.resize(to: response.responses.count * ResponseMemory.operationBytes)
+                large.memory?.resize(to: response.responsesCount * ResponseMemory.operationBytes)
                 return large
             }
         case .done(let revision):
@@ -238,6 +238,15 @@ final class KVService: V3Service {
         _ measure: @escaping @Sendable () throws(V3Error) -> LargeResponse
     ) {
         v3.walk(keysCount: keysCount, for: call, measure) { $0.reply(to: call) }
+    }
+}
+
+extension TxnResponse {
+    /// Includes those of nested transactions.
+    fileprivate var responsesCount: Int {
+        responses.reduce(responses.count) {
+            if case .txn(let nested) = $1 { $0 + nested.responsesCount } else { $0 }
+        }
     }
 }
 

@@ -17,6 +17,9 @@ extension ClientConnection {
         if input + held.answerBytes + held.chargedBytes > HeldMemory.freeBytes { charge(input) }
     }
 
+    /// One outcome can release many large answers before their flush. It may close the connection.
+    package func chargeAnswers() { chargeMemory() }
+
     @inline(never)
     private func charge(_ input: Int) {
         guard isOpen else { return }

@@ -412,7 +412,10 @@ package final class ClientConnection: ChannelDuplexHandler, PortConnection {
 
     /// Writes the end of a watch, which other connections get, too. It is copied only if it follows
     /// other bytes, or is small and the client keeps up.
-    package func write(shared bytes: ByteBuffer) {
+    package func write(shared bytes: ByteBuffer, isCharged: Bool) {
+        if isCharged, bytes.readableBytes > Self.copiedBytesMax {
+            held.answerBytes += bytes.readableBytes
+        }
         let isSmall = bytes.readableBytes <= Self.copiedBytesMax
         if outgoing.readableBytes > 0 || (isSmall && queuedBytes == 0) {
             outgoing.writeImmutableBuffer(bytes)

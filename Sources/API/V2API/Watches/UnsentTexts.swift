@@ -3,12 +3,14 @@ internal import Monitoring
 internal import Logging
 internal import RouteServer
 
-/// The texts of large events that blocked streams of one event loop hold. Streams that have stalled
+/// The texts of events that blocked streams of one event loop hold. Streams that have stalled
 /// at different events, or that read the past, each hold their own.
-final class SharedTexts {
+final class UnsentTexts {
     private struct Holder {
         let stream: EventStream
-        let block: EventBlock
+        /// nil if the stream has a copy of `ownBytes`.
+        let block: EventBlock?
+        let ownBytes: Int
         let number: Int
     }
 
@@ -17,7 +19,8 @@ final class SharedTexts {
     private var count = 0
 
     /// Closes the streams that have been blocked longest, until the others hold at most `bytesMax`.
-    func add(_ stream: EventStream, holding text: ByteBuffer, of block: EventBlock, bytesMax: Int) {
+    func add(_ stream: EventStream, holding text: ByteBuffer, of block: EventBlock?, bytesMax: Int)
+    {
         if bytes > bytesMax {
             // A quarter is freed, so that not every stream sorts the others.
             for oldest in holders.values.sorted(by: { $0.number < $1.number })
@@ -27,8 +30,10 @@ final class SharedTexts {
             }
         }
         count += 1
-        holders[ObjectIdentifier(stream)] = Holder(stream: stream, block: block, number: count)
-        bytes += block.beginSharing(text)
+        let ownBytes = block == nil ? text.capacity : 0
+        holders[ObjectIdentifier(stream)] = Holder(
+            stream: stream, block: block, ownBytes: ownBytes, number: count)
+        bytes += block?.beginSharing(text) ?? ownBytes
     }
 
     private static func cut(_ stream: EventStream) {
@@ -45,6 +50,6 @@ final class SharedTexts {
     func remove(_ stream: EventStream) {
         guard !holders.isEmpty, let holder = holders.removeValue(forKey: ObjectIdentifier(stream))
         else { return }
-        bytes -= holder.block.endSharing()
+        bytes -= holder.block?.endSharing() ?? holder.ownBytes
     }
 }
