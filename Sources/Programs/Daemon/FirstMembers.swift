@@ -158,7 +158,7 @@ enum FirstMembers {
                 let outcome = try client.run(registrant) { () throws(StorageError) in
                     try directory.leaveRegistrationRecord(record)
                 }
-                if case .failed(.previouslyRegistered) = outcome {
+                if case .failed(.previouslyRegistered) = outcome, !mayResume {
                     try directory.removeRegistrationRecord()
                 }
                 return outcome

@@ -47,6 +47,8 @@ struct ForcedStart {
             --force-new-cluster has no effect: \(objection). Remove the flag. To drop the other \
             members anyway, stop them, remove \(notePath), and start again
             """)
+        // This start may be refused, and its retry may find the others down.
+        try? remember()
         return false
     }
 

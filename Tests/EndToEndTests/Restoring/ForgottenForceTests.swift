@@ -50,6 +50,21 @@ import Testing
         #expect(try memberCount(of: three, at: 0) == 3)
     }
 
+    /// A service manager repeats the start, also while the others are down.
+    @Test func aRefusedStartCountsAsThePreviousOne() throws {
+        let three = try KvdCluster(size: 3).started()
+        for number in 0..<300 { _ = try three.client(0).request("PUT", "/v2/keys/\(number)") }
+        three.members[0]?.stop(SIGTERM)
+        try three.damageLog(of: 0)
+        for reason in ["the cluster has a quorum", "the previous start also used it"] {
+            try three.start(0, adding: ["--force-new-cluster"])
+            let refused = try #require(three.members[0])
+            try waitUntil("the refusal") { !refused.isRunning }
+            #expect(refused.log.contains(reason))
+            for other in [1, 2] { three.killNine(other) }
+        }
+    }
+
     @Test func aLearnerIsDroppedToo() throws {
         try cluster.prepareMember()
         let learner =
