@@ -81,6 +81,7 @@ import V3Model
         for stream in [waiting, observer] {
             #expect(throws: V3Error.self) { try stream.receiveBytes() }
         }
+        try waitUntil("an empty queue") { try root.range(RangeRequest(prefix: "n/")).count == 0 }
     }
 
     /// The first member is paused, so it learns of the cancellation after the retry has the lock.

@@ -220,6 +220,8 @@ extension Engine {
         // Until the log names a leader's snapshot, a start needs the one that a save would purge.
         guard !needsStateTransfer, !state.isWithinEntry, mayTakeSnapshot,
             raft.appliedIndex >= snapshots.index,
+            // A start has to meet the entry again that stops this member.
+            stopReason == nil,
             snapshots.begin(applied: appliedIndex, keyBytes: state.keyBytes, now: now)
         else { return }
         effects.snapshot = state.image(confState: raft.confState)
@@ -429,6 +431,16 @@ extension Engine {
             return answer(ticket, change.kind, .failure(error))
         }
         confChanges.add(change, id: proposals.nextID(for: owner, now: now), isGuarded: isGuarded)
+    }
+
+    /// As `readLinearizably`. If the change lacks a quorum, the answer says so at once.
+    package func readLinearizably(before change: ConfChange, ticket: Ticket) {
+        let isChecked =
+            change.kind == .add ? state.logMode.admitsEtcds : membership[change.member] != nil
+        guard configuration.refusesUnsafeReconfiguration, isChecked,
+            let error = quorumError(after: change)
+        else { return readLinearizably(ticket: ticket) }
+        answer(ticket, change.kind, .failure(error))
     }
 
     /// Checks a queued change again, because the changes before it altered the membership.

@@ -207,6 +207,16 @@ package final class EngineAccess {
         }
     }
 
+    /// See `Engine.readLinearizably(before:ticket:)`.
+    package func readLinearizably(before change: ConfChange, ticket: Ticket) {
+        switch location {
+        case .local(let engine):
+            engine.readLinearizably(before: change, ticket: ticket)
+            hasWork = true
+        case .remote(let remote): remote.enqueue(.readBeforeChange(change), ticket)
+        }
+    }
+
     /// Returns whether the next short read should go by `lookUp`.
     package func takeLookup(isLinearizable: Bool) -> Bool {
         guard case .remote(let remote) = location else { return false }

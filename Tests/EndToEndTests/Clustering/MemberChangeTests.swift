@@ -135,6 +135,15 @@ import Testing
         #expect(try members(on: 0, cluster).count == 4)
     }
 
+    @Test func aSurvivorSaysWhyItRemovesNoMember() throws {
+        let cluster = try started(KvdCluster(size: 3))
+        let id = try id(ofName: "m3", in: cluster)
+        for dead in [1, 2] { cluster.killNine(dead) }
+        try waitUntil("the reason") {
+            try cluster.client(0).request("DELETE", "/v2/members/\(id)").status == 409
+        }
+    }
+
     @Test func aQuorumIsNotLeftToMembersThatAreDown() throws {
         let cluster = try started(KvdCluster(size: 3))
         let (asked, live, dead) = (0, 1, 2)

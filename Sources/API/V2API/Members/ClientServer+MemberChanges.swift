@@ -26,7 +26,11 @@ extension ClientServer {
         do throws(MemberRequestError) {
             let change = try conf(request, rest)
             guard isCurrent else {
-                engine.readLinearizably(ticket: ticket)
+                if isForced(request) {
+                    engine.readLinearizably(ticket: ticket)
+                } else {
+                    engine.readLinearizably(before: change, ticket: ticket)
+                }
                 return .waitsToRead()
             }
             engine.propose(change, isForced: isForced(request), ticket: ticket)

@@ -189,6 +189,8 @@ final class Contender<Request: ContenderRequest>: ServerStream, WatchReceiver {
                 do throws(V3Error) {
                     try view.users.authorize(reading: queue.range, by: caller.afterWaiting)
                 } catch {
+                    // The key would hold the lock, and its user may not delete it.
+                    caller = .member
                     return call.finish(error.ofLockService)
                 }
                 hasWaited = false

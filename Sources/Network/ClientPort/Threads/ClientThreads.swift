@@ -130,6 +130,7 @@ final class ClientThreads {
             // Keys with equal expirations are slow to find in the store's queue.
             if proposal.timeToLive != nil { engine.advance() }
             engine.propose(proposal, ticket: ticket)
+        case .readBeforeChange(let change): engine.readLinearizably(before: change, ticket: ticket)
         case .changeMembers(let change, let isForced):
             engine.propose(change, isForced: isForced, ticket: ticket)
         case .abandon(let departure): engine.abandon(ticket, departure)

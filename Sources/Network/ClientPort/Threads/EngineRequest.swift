@@ -15,6 +15,7 @@ struct EngineRequest: Sendable {
         /// It is the next of the batch's proposals.
         case write
         case changeMembers(ConfChange, isForced: Bool)
+        case readBeforeChange(ConfChange)
         case abandon(Departure)
         case readLinearizably
         case lookUp(@Sendable (ReadView) -> Void, isLinearizable: Bool)

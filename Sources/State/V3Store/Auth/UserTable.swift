@@ -49,10 +49,10 @@ package struct UserTable: Sendable {
     /// since.
     package func login(at index: UInt64) -> Login? { content.logins[index].flatMap(unlessVoid) }
 
-    /// Whether the caller has logged in before its user got the present password.
+    /// Whether the caller has logged in before its user got the present password, or was deleted.
     package func hasNewPassword(since caller: Caller) -> Bool {
         caller.authRevision < revision
-            && caller.authRevision < account(caller.username)?.passwordRevision ?? 0
+            && caller.authRevision < account(caller.username)?.passwordRevision ?? .max
     }
 
     /// Finds a recent login, for the member that has proposed it.
