@@ -19,7 +19,7 @@ final class V2Connection: ConnectionRoutes {
     }
 
     /// A read with a larger answer is refused while the memory for requests is used up.
-    private static var smallAnswerBytes: Int { 16 << 10 }
+    static var smallAnswerBytes: Int { 16 << 10 }
 
     let server: ClientServer
     let http: ClientConnection

@@ -202,7 +202,8 @@ final class EventSender {
             return bytes.writerIndex - start
         }
         // The channel takes the rest of one event, and reports when the socket has room again.
-        let wanted = connection.http.hasPlainSocket ? 1 : Self.framedBytes
+        let isShort = texts.bytes > configuration.http.requestMemory.limit / 4
+        let wanted = connection.http.hasPlainSocket || isShort ? 1 : Self.framedBytes
         let end = block.end(atOrAfter: bytes.readerIndex + wanted)
         bytes.moveWriterIndex(to: end.offset)
         feeds.advance(stream, to: end.position)

@@ -1,6 +1,6 @@
-internal import NIOCore
-internal import Monitoring
 internal import Logging
+internal import Monitoring
+internal import NIOCore
 internal import RouteServer
 
 /// The texts of events that blocked streams of one event loop hold. Streams that have stalled
@@ -15,7 +15,7 @@ final class UnsentTexts {
     }
 
     private var holders: [ObjectIdentifier: Holder] = [:]
-    private var bytes = 0
+    private(set) var bytes = 0
     private var count = 0
 
     /// Closes the streams that have been blocked longest, until the others hold at most `bytesMax`.

@@ -72,6 +72,8 @@ extension V2Connection {
         case .failure(.store(let error)) where watch.isOpen:
             server.endWatch(of: self, error)
         case .failure(let fault): refuseWatch(server.answer(to: fault))
+        case .success(let started) where lacksMemory(for: started, of: watch):
+            refuseWatch(server.refusalForMemory())
         case .success(let started):
             if !watch.isOpen, !open(started, watch, query) { return true }
             self.watch?.phase = Self.phase(after: started.start, query)
@@ -110,6 +112,13 @@ extension V2Connection {
         http.sendHeadOfStream(answer, framing)
         self.watch?.isOpen = true
         return true
+    }
+
+    /// A long poll of the past gets its own copy of the event, as a read does.
+    private func lacksMemory(for started: StartedWatch, of watch: Watch) -> Bool {
+        watch.stream == nil
+            && started.start.events.first?.footprintBytes ?? 0 > Self.smallAnswerBytes
+            && server.configuration.http.requestMemory.isExceeded
     }
 
     private func refuseWatch(_ answer: Answer) {

@@ -17,8 +17,11 @@ extension ClientConnection {
         if input + held.answerBytes + held.chargedBytes > HeldMemory.freeBytes { charge(input) }
     }
 
-    /// One outcome can release many large answers before their flush. It may close the connection.
-    package func chargeAnswers() { chargeMemory() }
+    /// One outcome can release many large reads before their flush, and the later ones have to be
+    /// refused. Beyond the budget this would close the connection before its socket was tried.
+    package func chargeAnswers() {
+        if !service.settings.requestMemory.isExceeded { chargeMemory() }
+    }
 
     @inline(never)
     private func charge(_ input: Int) {
