@@ -1,4 +1,3 @@
-import StateMachine
 import Addresses
 import Cluster
 import Logging

@@ -167,9 +167,7 @@ final class Server: Sendable {
             }
         }
         let writer = makeWriter(node, start, ended)
-        let peers = PeerTransport(
-            transportConfiguration(seed),
-            eventLoop: loop, delegate: node)
+        let peers = PeerTransport(transportConfiguration(seed), eventLoop: loop, delegate: node)
         let (backups, metrics) = (LiveBackups(engine), makeMetrics(seed, node, writer, peers))
         let times = TimesFile(memberPath: start.directory.memberPath)
         let (clients, monitor, metricsPort) = makeClientPort(

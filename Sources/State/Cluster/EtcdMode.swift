@@ -41,8 +41,7 @@ package struct EtcdMode: Equatable, Sendable {
 
     /// Clients that rely on etcd 2's rules must not be locked out by a flag such as `--logger`.
     private var ownSign: String? {
-        start.database
-            ?? (record.rules == .etcd2 ? start.decisiveFlag : start.flag)
+        start.database ?? (record.rules == .etcd2 ? start.decisiveFlag : start.flag)
     }
 
     /// Why the rules of etcd 3 apply, or nil if those of etcd 2.3 do.

@@ -14,8 +14,9 @@ final class LateWrites: Sendable {
     /// Longer than a member's request timeout, and the silence after which it closes a link.
     private static let delay = Duration.seconds(15)
 
-    private let doubts = Mutex<[ByteString: (dueAt: ContinuousClock.Instant, kinds: Set<Kind>)]>([:]
-    )
+    private typealias Doubt = (dueAt: ContinuousClock.Instant, kinds: Set<Kind>)
+
+    private let doubts = Mutex<[ByteString: Doubt]>([:])
 
     var isEmpty: Bool { doubts.withLock { $0.isEmpty } }
 

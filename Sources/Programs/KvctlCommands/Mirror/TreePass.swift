@@ -225,23 +225,37 @@ final class TreePass: MirrorPass {
         // The source has other bytes in the place of this character.
         guard !key.description.unicodeScalars.contains("\u{FFFD}") else { return true }
         let root = try await present(key)
-        var isLost =
-            kinds.contains(.directory) && root?.isDirectory == true && target.hasDirectories
-        if isLost { isLost = try await target.contents(of: key).isEmpty }
+        // A late TTL or removal can have taken the keys of a directory.
+        var lost = nodes(root?.descendants ?? [])
+        if !kinds.contains(.treeRemoval) {
+            let mayHaveExpired = kinds.contains(.directory) && target.hasDirectories
+            lost = mayHaveExpired ? await missing(among: lost, below: key) : [:]
+        }
         do {
             try await rewrite(key, as: root, after: kinds)
         } catch is CommandError where purpose == .following {
             // A pending change turns the key or a parent into a directory, or the reverse.
         }
-        // A late TTL can have removed a directory, too.
-        if kinds.contains(.treeRemoval) || isLost, let root {
+        if !lost.isEmpty || (kinds.contains(.treeRemoval) && root != nil) {
             emptied.recordRemoval(of: key)
-            for (child, node) in nodes(root.descendants) {
-                writer.late.expect(child, MirrorBatch.Change.put(node).kind)
-            }
         }
+        for (child, node) in lost { writer.late.expect(child, MirrorBatch.Change.put(node).kind) }
         guard purpose == .following else { return true }
         return try await present(key)?.modifiedIndex == root?.modifiedIndex
+    }
+
+    /// If the target does not tell, the directory is due again.
+    private func missing(among nodes: [ByteString: MirroredNode], below key: ByteString) async
+        -> [ByteString: MirroredNode]
+    {
+        do throws(MirrorError) {
+            let there = try await target.contents(of: key)
+            return nodes.filter { there[$0.key] == nil }
+        } catch {
+            guard case .unavailable = error else { return nodes }
+            writer.late.expect(key, .directory)
+            return [:]
+        }
     }
 
     private func rewrite(_ key: ByteString, as root: Node?, after kinds: Set<LateWrites.Kind>)

@@ -92,16 +92,18 @@ struct UndoPlan {
         unknown = past.refreshed.subtracting(steps.map(\.key))
             .sorted { $0.lexicographicallyPrecedes($1) }
             .map { Miss(key: $0, refusal: "it was refreshed, and only --from has its old TTL.") }
-        let keeping = Set(
-            steps.filter { $0.action == .keep }.flatMap { ByteString($0.key).parents })
+        let expiring = Set(steps.filter { $0.action.writes && $0.endsDirectorySooner }.map(\.key))
+        let staying =
+            expiring.isEmpty ? [] : steps.filter { !$0.action.writes && $0.present != nil }
+        let keeping = Set(staying.flatMap { ByteString($0.key).parents.filter(expiring.contains) })
         obstacles = self.steps.filter(\.action.writes).compactMap { step in
             let key = ByteString(step.key)
             if occupied.contains(step.key) {
                 return "\(key) has become a directory. --prune removes it with its keys."
             }
-            if step.endsDirectorySooner, keeping.contains(step.key) {
-                return "\(key) would expire with the keys that were made in it since. --prune "
-                    + "removes them."
+            if keeping.contains(step.key) {
+                return "\(key) would expire with the keys that were made in it since. Remove "
+                    + "them, or add --prune."
             }
             if let old = step.old {
                 return old.isKeyLossy || old.isValueLossy ? Self.needsFiles(key) : nil
