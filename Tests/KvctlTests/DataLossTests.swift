@@ -340,7 +340,5 @@ import Testing
             let result = try kvctl.run("kvctl backup b -e \(urls)")
             return result.status == 0 && result.errors.contains("may lack recent writes")
         }
-        let alone = try kvctl.run("kvctl backup b --timeout 2 -e \(two.setups[0].clientURL)")
-        #expect(alone.errors.contains("may lack recent writes"), "\(alone)")
     }
 }

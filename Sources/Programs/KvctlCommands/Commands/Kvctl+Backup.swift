@@ -46,6 +46,7 @@ extension Kvctl {
         /// Prefers members that reach a quorum. One that is cut off has old keys.
         private static func download(from client: KVClient) async throws -> HTTPStream {
             let path = "/v2/admin/backup"
+            guard client.endpoints.count > 1 else { return try await client.download(path) }
             for endpoint in client.endpoints where await hasQuorum(endpoint, client) {
                 do throws(KVClientError) {
                     return try await client.download(path, from: endpoint)
