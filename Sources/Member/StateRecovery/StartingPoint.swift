@@ -140,10 +140,10 @@ struct StartingPoint<IO: FileStorage> {
         _ name: SnapshotName, _ directory: DataDirectory<IO>
     ) throws(RecoveryError) {
         let (history, log) = (state.history, verified.log)
-        // The log of kvd's own restore begins after its snapshot.
+        // No log of the restored cluster has the entry at which kvd's restore begins.
         let isAboveOldEntries =
             name.format == .kvd && history.startHash != 0 && !history.isByOtherTool
-            && history.fork.index == name.index && log.firstEntryIndex ?? .max <= name.index
+            && history.fork.index == name.index && log.hasSnapshotEntry
         let isUnnamed =
             (name.format == .etcd || !state.v3.view.isEmpty) && state.logMode == .own
             && !log.snapshots.contains { $0.index == name.index }

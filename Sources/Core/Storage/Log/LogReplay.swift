@@ -22,6 +22,7 @@ package struct LogReplay: RecordReplay {
     private(set) var indices: ClosedRange<UInt64>?
     /// The log's term at the snapshot's index, if the log has it.
     private var snapshotTerm: UInt64?
+    private(set) var hasSnapshotEntry = false
     private var terms: EntryTerms
     private(set) var positions = EntryPositions()
     private var metadataBytes: [UInt8] = []
@@ -151,6 +152,7 @@ package struct LogReplay: RecordReplay {
         } else {
             removeEntries()
             if entry.index == snapshot.index { snapshotTerm = entry.term }
+            hasSnapshotEntry = entry.index == snapshot.index && entry.term == snapshot.term
         }
         last = (entry.index, entry.term)
         indices = min(indices?.lowerBound ?? entry.index, entry.index)...entry.index

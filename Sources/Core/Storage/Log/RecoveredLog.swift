@@ -15,8 +15,8 @@ public struct RecoveredLog: Sendable {
     public var report: RecoveryReport
     /// Set in place of `entries` for a start, which reads them as a stream.
     package var storedEntries: StoredEntries?
-    /// The lowest entry that was read, also if the snapshot covers it.
-    package var firstEntryIndex: UInt64?
+    /// Whether the log has the snapshot's last entry itself, and not only its name.
+    package var hasSnapshotEntry = false
 }
 
 /// Findings of a recovery.
