@@ -22,6 +22,8 @@ package final class PortSecurity: Sendable {
     }
 
     private let state: Mutex<State>
+    /// The files and rules for each load. One load runs at a time, or it could undo a later one.
+    private let wanted: Mutex<TLSFiles>
     let logger: Logger
     /// Returns the Unix seconds by which the certificate of a resumed session expires.
     let sessionClock: @Sendable () -> Int64
@@ -38,6 +40,7 @@ package final class PortSecurity: Sendable {
         let credentials = try Credentials(files)
         state = Mutex(
             State(credentials: credentials, stamps: stamps, checkedAt: Self.unixSeconds()))
+        wanted = Mutex(files)
         self.logger = logger
         self.sessionClock = sessionClock ?? { Self.unixSeconds() }
         self.handshakeTimeout = handshakeTimeout
@@ -59,20 +62,29 @@ package final class PortSecurity: Sendable {
 
     // MARK: - Reloading
 
-    /// Uses these files and rules for new connections, unless it throws. Blocks.
-    package func load(_ files: TLSFiles) throws(TLSErrors) {
-        let stamps = files.all.map(FileStamp.init)
-        state.withLock { $0.stamps = stamps }
-        let new = try Credentials(files)
-        state.withLock {
-            ($0.credentials, $0.checkedAt, $0.failedAt) = (new, Self.unixSeconds(), nil)
+    /// Reads the files, and uses them with the changed rules for new connections. If it throws, the
+    /// rules take effect with the next reload. Blocks.
+    package func load(changing change: (inout TLSFiles) -> Void = { _ in }) throws(TLSErrors) {
+        try wanted.withLock { files throws(TLSErrors) in
+            change(&files)
+            let stamps = files.all.map(FileStamp.init)
+            state.withLock { $0.stamps = stamps }
+            do throws(TLSErrors) {
+                let new = try Credentials(files)
+                state.withLock {
+                    ($0.credentials, $0.checkedAt, $0.failedAt) = (new, Self.unixSeconds(), nil)
+                }
+            } catch {
+                state.withLock { $0.failedAt = Self.unixSeconds() }
+                throw error
+            }
         }
     }
 
     /// Reads the files again, even if they look unchanged. Blocks.
     package func reload() {
         do throws(TLSErrors) {
-            try load(files)
+            try load()
             let new = credentials
             let leaf = new.own.first.map {
                 ": \($0.description); valid until \(TLSError.date($0.notAfter))"
@@ -80,7 +92,6 @@ package final class PortSecurity: Sendable {
             logger.notice("reloaded the certificate files\(leaf ?? "")")
             logDates(of: new)
         } catch {
-            state.withLock { $0.failedAt = Self.unixSeconds() }
             for fault in error.list {
                 logger.error("\(fault) The previous files stay in use until then")
             }

@@ -223,10 +223,12 @@ struct ServerSecurity: Sendable {
     func admitCallers(as configuration: ServerConfiguration) throws(StartError) {
         for (port, settings) in [(client, configuration.clientTLS), (peer, configuration.peerTLS)] {
             guard let port, !port.files.isSelfSigned else { continue }
-            var files = port.files
-            files.requiresClientCertificate = settings.requiresClientCertificate
-            files.checksCallerAddress = configuration.checksCallerAddress(on: files.port)
-            do throws(TLSErrors) { try port.load(files) } catch {
+            do throws(TLSErrors) {
+                try port.load { files in
+                    files.requiresClientCertificate = settings.requiresClientCertificate
+                    files.checksCallerAddress = configuration.checksCallerAddress(on: files.port)
+                }
+            } catch {
                 throw StartError(notes: error.list.map(Self.fault).flatMap(\.notes))
             }
         }

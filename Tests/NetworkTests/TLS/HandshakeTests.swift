@@ -1,3 +1,5 @@
+import Logging
+import Platform
 import Addresses
 import Foundation
 import NIOCore
@@ -257,6 +259,31 @@ import Testing
             server.security.reloadIfChanged(now: PortSecurity.unixSeconds() + 60)
             #expect(first > 0 && failures() == 2 * first)
         }
+    }
+
+    @Test func aReloadUndoesNoNewRule() throws {
+        let security = try PortSecurity(
+            files(member), logger: Logger(label: "tls") { _ in SwiftLogNoOpLogHandler() })
+        for requires in (0..<20).map({ $0 % 2 == 0 }) {
+            let reload = WorkerThread(named: "reload") { for _ in 0..<3 { security.reload() } }
+            try security.load { $0.requiresClientCertificate = requires }
+            reload.join()
+            #expect(security.files.requiresClientCertificate == requires)
+        }
+    }
+
+    @Test func aRuleOutlastsAFailedLoad() throws {
+        let used = try authority.issue("a")
+        let security = try PortSecurity(
+            files(used), logger: Logger(label: "tls") { _ in SwiftLogNoOpLogHandler() })
+        let wanted = !security.files.requiresClientCertificate
+        try "rubbish".write(toFile: used.key, atomically: true, encoding: .utf8)
+        #expect(throws: TLSErrors.self) {
+            try security.load { $0.requiresClientCertificate = wanted }
+        }
+        try replace(used, by: authority.issue("b"))
+        security.reloadIfChanged()
+        #expect(security.files.requiresClientCertificate == wanted)
     }
 
     @Test func keepsOldFilesIfNewOnesAreFaulty() async throws {
