@@ -64,6 +64,21 @@ import V3Model
         #expect(try slow.response(to: "DELETE").status == 401)
     }
 
+    @Test func v2sAuthClosesAnUnusedV3AtOnce() throws {
+        let proxy = try PeerProxy()
+        defer { proxy.stop() }
+        let (cluster, clients, link) = try proxy.startCluster(["--bcrypt-cost", "4"])
+        let (leader, slow) = (try cluster.client(link.to), clients[link.from])
+        _ = try leader.json("PUT", "/v2/auth/users/root", #"{"user":"root","password":"p"}"#)
+        proxy.set([Link(from: link.to, to: link.from): LinkRule(.held)])
+        try #require(try leader.request("PUT", "/v2/auth/enable").status == 200)
+        let call = try slow.grpc.start("/etcdserverpb.KV/Put", PutRequest(key: [1]))
+        try slow.grpc.ping()
+        proxy.set([:])
+        #expect(#expect(throws: V3Error.self) { try call.receiveBytes() }?.code == 7)
+        withExtendedLifetime(cluster) {}
+    }
+
     @Test func v2sAuthHoldsAtOnce() throws {
         let error = try errorOfFollower(after: { _, v2 in
             _ = try v2.json("PUT", "/v2/auth/users/root", #"{"user":"root","password":"p"}"#)

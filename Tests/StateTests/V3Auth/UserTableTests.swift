@@ -180,6 +180,17 @@ private func perm(_ type: Permission.Access, _ key: String, _ end: String = "") 
         #expect(log.table.login(at: log.index - 65_600) == nil)
     }
 
+    @Test func aSnapshotRevivesNoTokenOfAnOldPassword() throws {
+        var log = try Log([])
+        let old = log.app
+        try log.apply(.userDelete(.init(name: "app")), .userAdd(.init(name: "app")))
+        let loaded = UserTable(
+            isEnabled: true, revision: log.table.revision, users: log.table.users,
+            roles: log.table.roles)
+        #expect(log.table.hasNewPassword(since: old) && loaded.hasNewPassword(since: old))
+        #expect(!loaded.hasNewPassword(since: log.app))
+    }
+
     @Test func aCallerNeedsANameAndTheCurrentRevision() throws {
         let log = try Log([perm(.write, "w")])
         let put = V3Command.put(.init(key: bytes("w")))

@@ -17,6 +17,8 @@ final class KeySpaceGuard {
         "/etcdserverpb.KV/", "/etcdserverpb.Watch/", "/etcdserverpb.Lease/", "/v3lockpb.",
         "/v3electionpb.",
     ]
+    /// The calls that can make the first key or lease.
+    private static let opening = ["/Put", "/Txn", "/LeaseGrant", "/Lock", "/Campaign"]
     private static let off = V3Error(code: 12, message: "the v3 API is off (--enable-v3)")
     private static let closed = V3Error(
         code: 7,
@@ -39,9 +41,17 @@ final class KeySpaceGuard {
         for (path, method) in methods where Self.services.contains(where: path.hasPrefix) {
             // Health checks read a key, and take only etcd's text as a sign of life.
             let refusal = path.hasSuffix("/Range") ? V3Error.permissionDenied : Self.closed
+            let opens = Self.opening.contains { path.hasSuffix($0) }
             methods[path] = method.guarded(
-                passes: { [self] _, _ in isOpen },
-                hold: { [root] in root.admit($0, else: refusal, then: $1) })
+                passes: { [self] _, _ in
+                    isUsed || (opens ? root.v3.outline.users.isEnabled : !root.isInForce)
+                },
+                hold: { [root] call, then in
+                    // A member that lags may not know yet that v2 auth is on.
+                    root.v3.readOutline(isSerializable: !opens, for: call) { _ in
+                        root.admit(call, else: refusal, then: then)
+                    }
+                })
         }
         return methods
     }
@@ -50,11 +60,11 @@ final class KeySpaceGuard {
         method.guarded(passes: { _, _ in false }, hold: { call, _ in call.finish(off) })
     }
 
-    private var isOpen: Bool {
+    private var isUsed: Bool {
         let number = root.v3.engine.historyNumber
         if usedHistory == number { return true }
         let outline = root.v3.outline
         if outline.revision > 1 { usedHistory = number }
-        return outline.revision > 1 || outline.leaseCount > 0 || !root.isInForce
+        return outline.revision > 1 || outline.leaseCount > 0
     }
 }

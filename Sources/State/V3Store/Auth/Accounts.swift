@@ -5,7 +5,8 @@ struct Account: Sendable {
     var user: User
     /// The index of the entry that set the password. Earlier logins are void.
     var passwordIndex: UInt64 = 0
-    /// The table's revision after that entry. No snapshot has it, so applying must not use it.
+    /// The table's revision after that entry, or that of a later snapshot. Members differ in it, so
+    /// applying must not use it.
     var passwordRevision: UInt64 = 0
     fileprivate(set) var isRoot = false
     fileprivate(set) var readable = Rights()

@@ -23,7 +23,11 @@ package struct UserTable: Sendable {
     package init(isEnabled: Bool, revision: UInt64, users: [User], roles: [Role]) {
         var accounts = Accounts()
         for role in roles { accounts.setRole(Name(role.name), to: role) }
-        for user in users { accounts.setUser(Name(user.name), to: Account(user)) }
+        for user in users {
+            var account = Account(user)
+            account.passwordRevision = revision
+            accounts.setUser(Name(user.name), to: account)
+        }
         (self.isEnabled, self.revision) = (isEnabled, max(revision, 1))
         content = Content(accounts, Logins())
     }
