@@ -1,3 +1,4 @@
+import Platform
 import Foundation
 import ProcessSupport
 import TestSupport
@@ -43,6 +44,29 @@ import Testing
             try kvctl.run("kvctl status").output.contains(
                 /its quota in .*; \/registry\/events\/ grows/)
         }
+    }
+
+    /// The first backup is too large for the socket's buffers, so it blocks the second.
+    @Test func theAuditLogTellsARefusedBackup() throws {
+        let place = try TemporaryDirectory()
+        let log = place.path("audit.log")
+        let cluster = try KvdCluster(size: 1, extra: ["--audit-log", log]).started()
+        let client = try cluster.client(0)
+        var random = SplitMix64(seed: 1)
+        let value = (0..<50_000).map { _ in String(random.next(), radix: 36) }.joined()
+        for key in 0..<40 {
+            _ = try client.request("PUT", "/v2/keys/\(key)", form: "value=\(value)")
+        }
+        try client.send("GET", "/v2/admin/backup")
+        try #require(try client.head().status == 200)
+        try #require(try cluster.client(0).request("GET", "/v2/admin/backup").status == 503)
+        try waitUntil("both lines") {
+            let lines = try String(contentsOfFile: log, encoding: .utf8).split(separator: "\n")
+            return lines.filter { $0.contains("backup") }.map { $0.contains("status 503") } == [
+                false, true,
+            ]
+        }
+        withExtendedLifetime(client) {}
     }
 
     @Test func theAuditLogTellsWhoChangedWhatAndWhoWasRefused() throws {

@@ -76,9 +76,8 @@ extension V2Connection {
         case .answer(let answer)
         where answer.status == .unauthorized || answer.status == .tooManyRequests:
             log.write(record(of: request, isRefused: true), result: "refused")
-        case .proposed, .changesAuth:
+        case .proposed, .changesAuth, .report(.backup):
             traffic.audited[number] = record(of: request, isRefused: false)
-        case .report(.backup): log.write(record(of: request, isRefused: false), result: "ok")
         default: break
         }
     }
