@@ -85,6 +85,40 @@ extension LimitedMemberTests {
         try limited.requireWithinLimit()
     }
 
+    /// Each answer has the old value, and JSON takes six bytes for each of its characters.
+    @Test func pipelinedDeletionsStayWithinTheLimit() throws {
+        let limited = try LimitedCluster(size: 2, limitMiB: 64)
+        let leader = try limited.leader()
+        let client = try limited.cluster.client(leader)
+        let form = "noValueOnSuccess=true&value=" + String(repeating: "%01", count: 150_000)
+        for key in 0..<100 {
+            try #require(try client.request("PUT", "/v2/keys/\(key)", form: form).status == 201)
+        }
+        limited.cluster.members[1 - leader]?.kill(SIGSTOP)
+        for key in 0..<100 { try client.send("DELETE", "/v2/keys/\(key)") }
+        let other = try limited.cluster.client(leader)
+        _ = try other.request("GET", "/version")
+        limited.cluster.members[1 - leader]?.kill(SIGCONT)
+        try waitUntil("the deletions") { try other.request("HEAD", "/v2/keys/99").status == 404 }
+        try limited.requireWithinLimit()
+    }
+
+    @Test func theListOfV2sUsersStaysWithinTheLimit() throws {
+        let limited = try LimitedCluster(size: 1, limitMiB: 64, ["--bcrypt-cost", "4"])
+        let client = try limited.cluster.client(0)
+        let (key, roles) = ("/" + String(repeating: "k", count: 60_000), (0..<10).map { "r\($0)" })
+        for name in roles {
+            let role = #"{"role":"\#(name)","permissions":{"kv":{"read":["\#(key)"],"write":[]}}}"#
+            try #require(try client.json("PUT", "/v2/auth/roles/\(name)", role).status == 201)
+        }
+        for name in 0..<100 {
+            let user = #"{"user":"\#(name)","password":"p","roles":\#(roles)}"#
+            try #require(try client.json("PUT", "/v2/auth/users/\(name)", user).status == 200)
+        }
+        #expect(try client.request("GET", "/v2/auth/users").status == 400)
+        try limited.requireWithinLimit()
+    }
+
     @Test func observersShareTheLeadersValue() throws {
         let limited = try LimitedCluster(size: 1, limitMiB: 64)
         let (keys, name) = (try limited.keys(), Array("n".utf8))

@@ -172,11 +172,11 @@ final class V2Connection: ConnectionRoutes {
 
     /// Sends an answer with the body in `ClientServer.body`.
     func send(_ answer: Answer, _ number: UInt32) {
-        let isLarge = server.body.count > Self.smallAnswerBytes
+        let bytes = server.body.count
         guard let note = http.send(answer, body: server.body.bytes, number) else { return }
         server.meter.countAnswered(RequestStart(note), answer.status)
         if server.isObserved { observe(answer, note, number) }
-        if isLarge { http.chargeAnswers() }
+        if bytes > Self.smallAnswerBytes { http.limitAnswers(after: bytes) }
     }
 
     /// Sends a report that the request `number` asked for. Returns false if the client is gone.
@@ -199,7 +199,9 @@ final class V2Connection: ConnectionRoutes {
     }
 
     private func open(_ start: BodyOpening, _ framing: AnswerFraming, _ number: UInt32) {
-        server.meter.countAnswered(RequestStart(http.note(of: number)), start.answer.status)
+        let note = http.note(of: number)
+        server.meter.countAnswered(RequestStart(note), start.answer.status)
+        if server.isObserved { observe(start.answer, note, number) }
         http.open(start, framing)
     }
 }

@@ -60,7 +60,10 @@ extension ClientServer {
         switch (page, name) {
         case (.enabled, _):
             return Array("{\"enabled\":\(try gate.directory.isEnabled(tree))}".utf8)
-        case (.users, nil): return try gate.directory.usersPage(tree)
+        case (.users, nil):
+            // The page is copied twice on its way.
+            let bytesMax = configuration.http.requestMemory.limit / 2
+            return try gate.directory.usersPage(tree, bytesMax: bytesMax)
         case (.users, let name?): return try gate.directory.userPage(name, tree)
         case (.roles, nil): return try gate.directory.rolesPage(tree)
         case (.roles, let name?): return try gate.directory.rolePage(name, tree)

@@ -23,6 +23,16 @@ extension ClientConnection {
         if !service.settings.requestMemory.isExceeded { chargeMemory() }
     }
 
+    /// Called after a large answer of `bytes`. Writes cannot be refused by the size of their
+    /// answers, and one batch can bring many. It may start requests, or close the connection.
+    package func limitAnswers(after bytes: Int) {
+        let budget = service.settings.requestMemory
+        guard budget.isExceeded else { return chargeMemory() }
+        flushWritten()
+        chargeMemory()
+        if isOpen, held.answerBytes - bytes > 2 * budget.limit { cutForMemory() }
+    }
+
     @inline(never)
     private func charge(_ input: Int) {
         guard isOpen else { return }
@@ -30,14 +40,18 @@ extension ClientConnection {
         let unsent = queuedBytes + (outgoing.readableBytes > 0 ? outgoing.writerIndex : 0)
         held.answerBytes = min(held.answerBytes, unsent)
         guard held.charge(input + held.answerBytes, to: service.settings.requestMemory) else {
-            RouteService.log.warning(
-                """
-                closed a client's connection: incomplete requests and unread answers take too much \
-                memory. Look for clients that do not read, or raise the memory limit
-                """)
-            return cut()
+            return cutForMemory()
         }
         if held.chargedBytes > 0 { fitBuffers() }
+    }
+
+    private func cutForMemory() {
+        RouteService.log.warning(
+            """
+            closed a client's connection: incomplete requests and unread answers take too much \
+            memory. Look for clients that do not read, or raise the memory limit
+            """)
+        cut()
     }
 
     /// Called before bytes go to the socket or the channel.

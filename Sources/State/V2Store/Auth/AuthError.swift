@@ -53,6 +53,13 @@ package struct AuthError: Error, Equatable, Sendable {
 
     // MARK: Users
 
+    static func usersPageTooLarge(_ bytesMax: Int) -> AuthError {
+        make(
+            .badRequest,
+            "The users with their roles take more than \(bytesMax) bytes. Read each user by its "
+                + "name, or raise the memory limit.")
+    }
+
     static func noUser(_ name: [UInt8]) -> AuthError {
         AuthError(.notFound, [Array("User ".utf8), name, Array(" does not exist.".utf8)])
     }

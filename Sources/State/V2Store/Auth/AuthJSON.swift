@@ -200,7 +200,11 @@ extension AuthDirectory {
 
     /// Returns the body of `GET` for all users, sorted by name. Roles that do not exist are left
     /// out.
-    package mutating func usersPage(_ tree: Tree) throws(AuthError) -> [UInt8] {
+    ///
+    /// - Parameter bytesMax: each user repeats its roles, so the page can be far larger than the
+    ///   store.
+    package mutating func usersPage(_ tree: Tree, bytesMax: Int = .max) throws(AuthError) -> [UInt8]
+    {
         let names = names(below: V2Auth.usersPath, tree)
         var json = JSONText()
         json.raw("{\"users\":")
@@ -213,6 +217,7 @@ extension AuthDirectory {
             }
             if offset > 0 { json.raw(",") }
             json.user(user.name, roles)
+            guard json.bytes.count <= bytesMax else { throw .usersPageTooLarge(bytesMax) }
         }
         json.raw(names.isEmpty ? "}" : "]}")
         return json.bytes
