@@ -56,6 +56,15 @@ struct DataDirectoryChecks {
                 advice: "\(advice(find)). For a new member, choose a separate directory.")
             return findings
         }
+        if isNew, hasLog, isLogBound, !configuration.forcesNewCluster {
+            findings.refuse(
+                "\(path.quotedAsGo) has no member dir, and the log in "
+                    + "\(configuration.walPath.quotedAsGo) is unsafe without it: its member was "
+                    + "fenced, or has lost entries",
+                advice: "Correct \(configuration.spelling("data-dir")). If that dir is lost, "
+                    + "remove the member, and add it again with an empty log directory.")
+            return findings
+        }
         if isNew, finds.isEmpty, configuration.isDataDirectoryDefault {
             finds = search.membersOfOtherNames()
         }
@@ -69,6 +78,10 @@ struct DataDirectoryChecks {
             findings.warn("the path \(path.quotedAsGo) has stray characters, and is used as it is")
         }
         return findings
+    }
+
+    private var isLogBound: Bool {
+        access(DataDirectory<PosixStorage>.bindingPath(in: configuration.walPath), F_OK) == 0
     }
 
     /// The flags about the place, as the subject of a sentence.

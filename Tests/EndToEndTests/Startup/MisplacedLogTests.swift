@@ -1,3 +1,5 @@
+import StorageIO
+import Storage
 import Foundation
 import ProcessSupport
 import TestSupport
@@ -40,6 +42,15 @@ import Testing
         try bench.expectRefusal(
             ["--data-dir", "\(data)/member", "--wal-dir", fast], "Set --data-dir \(data).")
         try bench.expectRefusal(["--data-dir", data], "used this data dir", "--wal-dir")
+    }
+
+    /// Without `member/REJOIN`, the member would vote with a log that lacks entries.
+    @Test func aLogThatHasLostEntriesNeedsItsDataDir() throws {
+        let (data, fast) = (try bench.unpack(Self.fixture), bench.folder.path("fast"))
+        try FileManager.default.moveItem(atPath: "\(data)/member/wal", toPath: fast)
+        try DataDirectory.open(data, storage: PosixStorage(), walPath: fast).leave(.rejoining)
+        try FileManager.default.removeItem(atPath: data)
+        try bench.expectRefusal(["--data-dir", data, "--wal-dir", fast], "is unsafe without it")
     }
 
     @Test func theDatabaseOfEtcd3ShowsThatALogIsMissing() throws {

@@ -17,7 +17,19 @@ extension DataDirectory {
         try storage.kind(of: path(of: note)) != nil
     }
 
+    /// An empty file beside a log outside `member`. It says that `member` has had a note without
+    /// which the log is unsafe to start.
+    package static func bindingPath(in walPath: String) -> String { "\(walPath)/.needs-member" }
+
+    /// Creates the file at `bindingPath`. A full disk must not keep the note itself from its place.
+    package func bindLog() {
+        guard walPath != "\(memberPath)/wal" else { return }
+        try? storage.open(Self.bindingPath(in: walPath), for: .creatingIfMissing).sync()
+        try? storage.syncDirectory(walPath)
+    }
+
     public func leave(_ note: DataDirectoryNote) throws(StorageError) {
+        if note == .rejoining { bindLog() }
         let file = try storage.open(path(of: note), for: .creatingIfMissing)
         try file.sync()
         try storage.syncDirectory(memberPath)

@@ -79,7 +79,8 @@ extension MemberDriver {
 
     func saveFence() {
         guard fence.beginSaving(now: io.clocks.monotonic) else { return }
-        writeNote { [fenceFile] _ throws(StorageError) in
+        writeNote { [fenceFile] directory throws(StorageError) in
+            directory.bindLog()
             try fenceFile.create()
         } then: { [weak self] error in
             guard let self else { return }
