@@ -3,7 +3,7 @@ import Synchronization
 /// A thread that runs jobs in the order of their submission.
 package final class SerialWorker: Sendable {
     private struct Queue {
-        var jobs: [@Sendable () -> Void] = []
+        var jobs: [(run: @Sendable () -> Void, outlastsStop: Bool)] = []
         var isStopping = false
     }
 
@@ -26,19 +26,20 @@ package final class SerialWorker: Sendable {
 
     private static func next(_ queue: SleepingLock<Queue>) -> Work {
         queue.wait(upTo: nil, orElse: .stop) { queue in
-            if queue.isStopping { return .stop }
-            return queue.jobs.isEmpty ? nil : .job(queue.jobs.removeFirst())
+            guard queue.jobs.isEmpty else { return .job(queue.jobs.removeFirst().run) }
+            return queue.isStopping ? .stop : nil
         }
     }
 
-    package func submit(_ job: @escaping @Sendable () -> Void) {
-        queue.withLockAndWake { $0.jobs.append(job) }
+    /// Drops the job if the worker has stopped.
+    package func submit(outlastsStop: Bool = false, _ job: @escaping @Sendable () -> Void) {
+        queue.withLockAndWake { if !$0.isStopping { $0.jobs.append((job, outlastsStop)) } }
     }
 
-    /// Drops waiting jobs. Returns when the running one has ended.
+    /// Drops waiting jobs, except those that outlast a stop. Returns when all others have ended.
     package func stop() {
         queue.withLockAndWake { queue in
-            (queue.isStopping, queue.jobs) = (true, [])
+            (queue.isStopping, queue.jobs) = (true, queue.jobs.filter(\.outlastsStop))
         }
         let running = thread.withLock { thread -> WorkerThread? in
             defer { thread = nil }

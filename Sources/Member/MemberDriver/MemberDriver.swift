@@ -368,6 +368,7 @@ package final class MemberDriver<IO: MemberIO> {
         then done: @escaping (StorageError?) -> Void
     ) {
         let directory = files.directory
+        files.urgency.hurry()
         io.run(.writeNote) { () -> StorageError? in
             do throws(StorageError) { try write(directory) } catch { return error }
             return nil

@@ -106,7 +106,7 @@ final class ServerIO: MemberIO {
         } else if kind == .readLog {
             workers.logReader.submit(work)
         } else {
-            workers.files.submit(work)
+            workers.files.submit(outlastsStop: kind == .writeNote, work)
         }
     }
 

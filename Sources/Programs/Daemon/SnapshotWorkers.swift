@@ -21,7 +21,7 @@ final class SnapshotWorkers: Sendable {
             .bytesPerSecond(64 << 20), restRatio: 7, idle: idle, upTo: .seconds(15), urgent: urgent)
     }
 
-    /// Returns when the current job has ended. Drops the jobs that wait.
+    /// Returns when the current job has ended. Drops the jobs that wait, except for notes.
     func stop() {
         logReader.stop()
         upkeep.stop()
