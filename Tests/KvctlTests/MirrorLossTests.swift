@@ -192,12 +192,14 @@ import Testing
     @Test(arguments: [false, true])
     func aDirectoryThatExpiredOnTheTargetComesBack(isMadeAgain: Bool) throws {
         let target = try KvdCluster(size: 1).started()
-        let mirror = try follow("--from \(kvctl.endpoints) -e \(Self.url(target))")
+        let mirror = try follow(
+            "--from \(kvctl.endpoints) -e \(Self.url(target)) --hidden /service/_h")
         defer { mirror.stop() }
+        let paths = ["/v2/keys/service/address", "/v2/keys/service/_h/k"]
         _ = try source.client(0).request("PUT", "/v2/keys/service", form: "dir=true&ttl=4")
-        _ = try source.client(0).request("PUT", "/v2/keys/service/address", form: "value=1")
+        for path in paths { _ = try source.client(0).request("PUT", path, form: "value=1") }
         try expectReturn(of: "/service", mirror) {
-            try target.client(0).request("GET", "/v2/keys/service/address").status == 200
+            try paths.allSatisfy { try target.client(0).request("GET", $0).status == 200 }
         } meanwhile: {
             guard isMadeAgain else { return }
             _ = try target.client(0).request("PUT", "/v2/keys/service/port", form: "value=1")

@@ -117,6 +117,28 @@ struct MirrorTests {
         }
     }
 
+    /// The target has the directory with its TTL, or has lost it.
+    @Test(arguments: [false, true], ["/d/k", "/d/_h/k"])
+    func aLateTTLIsCorrectedOnlyIfItEndedItsDirectory(isLost: Bool, key: String) async throws {
+        let clusters = try (0..<2).map { _ in try KvdCluster(size: 1).started() }
+        let ends = try clusters.map {
+            try KVClient.patient(endpoints: ["http://127.0.0.1:\($0.clientPorts[0])"])
+        }
+        for end in ends.prefix(isLost ? 1 : 2) {
+            try await end.createDirectory("/d", ttl: .seconds(900))
+        }
+        try await ends[0].set(key, to: "1")
+        let (late, hidden) = (LateWrites(), MirrorScope("/d/_h"))
+        let emptied = EmptiedScopes([hidden])
+        let pass = try await TreePass(
+            .following, source: ends[0], target: KeysTarget(ends[1]), scope: MirrorScope("/"),
+            skipped: SkippedKeys(), emptied: emptied, late: late)
+        #expect(try await pass.correct("/d", after: [.expiry]))
+        #expect(emptied.take(hidden) == isLost)
+        #expect(late.isEmpty != (isLost && key == "/d/k"))
+        withExtendedLifetime(clusters) {}
+    }
+
     @Test func aKeyThatExpiresOnTheTargetDuringACopyIsWritten() async throws {
         let clusters = try (0..<2).map { _ in try KvdCluster(size: 1).started() }
         let ends = try clusters.map {

@@ -8,6 +8,8 @@ final class LateWrites: Sendable {
         /// Writes or removes a key.
         case key
         case directory
+        /// Gives a directory a TTL.
+        case expiry
         case treeRemoval
     }
 
@@ -33,7 +35,7 @@ final class LateWrites: Sendable {
             // The write of a newer change may have come before the correction.
             guard !isSettled else { continue }
             expect(key)
-            if doubt.kinds.contains(.directory) { expect(key, .treeRemoval) }
+            if !doubt.kinds.isDisjoint(with: [.directory, .expiry]) { expect(key, .treeRemoval) }
         }
     }
 }

@@ -21,8 +21,11 @@ struct MirrorBatch: Sendable {
         }
 
         var kind: LateWrites.Kind {
-            self == .remove(isDirectory: true)
-                ? .treeRemoval : concernsDirectory ? .directory : .key
+            switch self {
+            case .put(let node), .renew(let node):
+                node.value != nil ? .key : node.ttl == nil ? .directory : .expiry
+            case .remove(let isDirectory): isDirectory ? .treeRemoval : .key
+            }
         }
 
         var concernsDirectory: Bool {

@@ -201,6 +201,7 @@ final class TreePass: MirrorPass {
         guard root.secondsToLive != nil else { return }
         let nodes = ([root] + root.descendants).map { (ByteString($0.key), MirroredNode($0)) }
         try await put(Dictionary(nodes, uniquingKeysWith: { $1 }))
+        if root.isDirectory { emptied.recordRemoval(of: key) }
     }
 
     /// Watches do not report TTL refreshes, so this polls each expiring key after half of its TTL.
@@ -226,42 +227,46 @@ final class TreePass: MirrorPass {
         guard !key.description.unicodeScalars.contains("\u{FFFD}") else { return true }
         let root = try await present(key)
         // A late TTL or removal can have taken the keys of a directory.
-        var lost = nodes(root?.descendants ?? [])
-        if !kinds.contains(.treeRemoval) {
-            let mayHaveExpired = kinds.contains(.directory) && target.hasDirectories
-            lost = mayHaveExpired ? await missing(among: lost, below: key) : [:]
+        var lost: [ByteString: MirroredNode]?
+        if let root, kinds.contains(.treeRemoval) {
+            lost = nodes(root.descendants)
+        } else if let root, root.isDirectory, kinds.contains(.expiry), target.hasDirectories {
+            lost = await missing(among: nodes(root.descendants), ifExpired: key)
         }
         do {
             try await rewrite(key, as: root, after: kinds)
         } catch is CommandError where purpose == .following {
             // A pending change turns the key or a parent into a directory, or the reverse.
         }
-        if !lost.isEmpty || (kinds.contains(.treeRemoval) && root != nil) {
-            emptied.recordRemoval(of: key)
+        if lost != nil { emptied.recordRemoval(of: key) }
+        for (child, node) in lost ?? [:] {
+            writer.late.expect(child, node.value == nil ? .directory : .key)
         }
-        for (child, node) in lost { writer.late.expect(child, MirrorBatch.Change.put(node).kind) }
         guard purpose == .following else { return true }
         return try await present(key)?.modifiedIndex == root?.modifiedIndex
     }
 
-    /// If the target does not tell, the directory is due again.
-    private func missing(among nodes: [ByteString: MirroredNode], below key: ByteString) async
-        -> [ByteString: MirroredNode]
+    /// Returns nil if the directory has outlasted the late write. If the target does not tell, the
+    /// directory is due again.
+    private func missing(among nodes: [ByteString: MirroredNode], ifExpired key: ByteString) async
+        -> [ByteString: MirroredNode]?
     {
         do throws(MirrorError) {
             let there = try await target.contents(of: key)
-            return nodes.filter { there[$0.key] == nil }
+            // A write below an expired directory makes it again, without its TTL.
+            return there[key]?.ttl == nil ? nodes.filter { there[$0.key] == nil } : nil
         } catch {
             guard case .unavailable = error else { return nodes }
-            writer.late.expect(key, .directory)
-            return [:]
+            writer.late.expect(key, .expiry)
+            return nil
         }
     }
 
     private func rewrite(_ key: ByteString, as root: Node?, after kinds: Set<LateWrites.Kind>)
         async throws
     {
-        if kinds.contains(.directory), root?.isDirectory != true, target.hasDirectories {
+        let isOfDirectory = !kinds.isDisjoint(with: [.directory, .expiry])
+        if isOfDirectory, root?.isDirectory != true, target.hasDirectories {
             try await writer.write([(key, .remove(isDirectory: true))])
         } else if kinds.contains(.key), root == nil || root?.isDirectory == true {
             // The target refuses this if it has the directory.
