@@ -227,6 +227,17 @@ import Testing
             """, "", status: 1, errors: "/d would expire with the keys")
     }
 
+    @Test func aKeptKeyThatEndsBeforeItsDirectoryIsNoObstacle() throws {
+        let (cluster, kvctl) = try KvctlSession.started()
+        defer { withExtendedLifetime(cluster) {} }
+        try kvctl.expect("kvctl mkdir /d --ttl 900; kvctl set /d/a 1", "")
+        try kvctl.expect(
+            """
+            kvctl updatedir /d --ttl 1800; kvctl set /d/lock 1 --ttl 300; kvctl rm /d/a
+            kvctl undo /d --to \(try number("/d/a", kvctl, 2)) -y >said && kvctl get /d/a
+            """, "1\n")
+    }
+
     @Test func v2IsExactOrRefused() throws {
         let (cluster, kvctl) = try KvctlSession.started()
         try kvctl.expect(

@@ -92,18 +92,16 @@ struct UndoPlan {
         unknown = past.refreshed.subtracting(steps.map(\.key))
             .sorted { $0.lexicographicallyPrecedes($1) }
             .map { Miss(key: $0, refusal: "it was refreshed, and only --from has its old TTL.") }
-        let expiring = Set(steps.filter { $0.action.writes && $0.endsDirectorySooner }.map(\.key))
-        let staying =
-            expiring.isEmpty ? [] : steps.filter { !$0.action.writes && $0.present != nil }
-        let keeping = Set(staying.flatMap { ByteString($0.key).parents.filter(expiring.contains) })
+        let endangered = Self.endangeredKeys(by: steps)
         obstacles = self.steps.filter(\.action.writes).compactMap { step in
             let key = ByteString(step.key)
             if occupied.contains(step.key) {
                 return "\(key) has become a directory. --prune removes it with its keys."
             }
-            if keeping.contains(step.key) {
-                return "\(key) would expire with the keys that were made in it since. Remove "
-                    + "them, or add --prune."
+            if let kept = endangered[step.key] {
+                return "\(key) would expire with the keys that were made in it since, such as "
+                    + "\(ByteString(kept.key)). Remove them, or add "
+                    + (kept.action == .keep ? "--prune." : "--revive.")
             }
             if let old = step.old {
                 return old.isKeyLossy || old.isValueLossy ? Self.needsFiles(key) : nil
@@ -112,6 +110,21 @@ struct UndoPlan {
             return "the name of \(key) is not UTF-8, so the v2 API does not return it. Remove that "
                 + "key first, or omit --prune."
         }
+    }
+
+    /// Returns, by its directory, a key that stays as it is, and that a restored TTL would end.
+    private static func endangeredKeys(by steps: [Step]) -> [[UInt8]: Step] {
+        var ends: [[UInt8]: Int64] = [:]
+        for step in steps where step.action.writes && step.endsDirectorySooner {
+            ends[step.key] = step.old?.expiration
+        }
+        var endangered: [[UInt8]: Step] = [:]
+        for step in steps where !ends.isEmpty && !step.action.writes {
+            guard let present = step.present else { continue }
+            for parent in ByteString(step.key).parents
+            where ends[parent] ?? .max < present.expiration ?? .max { endangered[parent] = step }
+        }
+        return endangered
     }
 
     static func needsFiles(_ key: ByteString) -> String {
