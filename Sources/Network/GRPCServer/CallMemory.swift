@@ -7,21 +7,52 @@ final class CallMemory {
     static var callBytes: Int { 1024 }
     private static var spareBytesMax: Int { 8 << 10 }
     private static var sparesMax: Int { 512 }
+    private static var loanStepBytes: Int { 1 << 20 }
 
     private let bytesMax: Int
-    var heldBytes = 0
+    var heldBytes = 0 {
+        didSet { if loanBytesMax > 0, heldBytes > bytesMax || loanBytes > 0 { settleLoan() } }
+    }
     private var spares: [ByteBuffer] = []
+    private let lender = Budget.Share(of: .requestMemory)
+    private let loanBytesMax: Int
+    private var loanBytes = 0
 
-    init(bytesMax: Int) { self.bytesMax = bytesMax }
+    init(_ settings: GRPCSettings) {
+        (bytesMax, loanBytesMax) = (settings.memoryBytesMax, settings.loanBytesMax)
+    }
+
+    /// A member that is full has a quarter of the cap.
+    private var ownCap: Int { Budget.isMemberFull ? bytesMax / 4 : bytesMax }
+
+    /// One connection gets half of the cap. At the cap, connections that hold less than a
+    /// thousandth of it are still served, so that a few clients cannot lock out all others.
+    private func exceeds(_ cap: Int, holding bytes: Int) -> Bool {
+        bytes > cap / 2 || (heldBytes > cap && bytes > cap / 1024)
+    }
+
+    /// Whether a connection that holds `bytes` should make its responses in small pieces.
+    func isShort(forHolderOf bytes: Int) -> Bool {
+        exceeds(ownCap / 2, holding: bytes) && !canRaiseCap(to: 2 * max(2 * bytes, heldBytes))
+    }
 
     /// Whether a connection that holds `bytes` may take no more.
-    ///
-    /// One connection gets half of the cap. At the cap, connections that hold less than a
-    /// thousandth of it are still served, so that a few clients cannot lock out all others. A
-    /// member that is full has a quarter of the cap.
     func isExhausted(forHolderOf bytes: Int) -> Bool {
-        let bytesMax = Budget.isMemberFull ? bytesMax / 4 : bytesMax
-        return bytes > bytesMax / 2 || (heldBytes > bytesMax && bytes > bytesMax / 1024)
+        exceeds(ownCap, holding: bytes) && !canRaiseCap(to: max(2 * bytes, heldBytes))
+    }
+
+    /// Half of the lender's budget stays for its other users.
+    private func canRaiseCap(to cap: Int) -> Bool {
+        let (loan, budget) = (cap - bytesMax, lender.budget)
+        return !Budget.isMemberFull && loan <= loanBytesMax
+            && budget.used - loanBytes + loan <= budget.limit / 2
+    }
+
+    /// Charges the lender for the bytes beyond the cap, in steps, as other threads share it.
+    private func settleLoan() {
+        let step = Self.loanStepBytes
+        let bytes = (max(0, heldBytes - bytesMax) + step - 1) / step * step
+        if exchange(&loanBytes, with: bytes) != bytes { lender.resize(to: bytes) }
     }
 
     /// Returns an empty buffer.

@@ -22,7 +22,7 @@ package final class GRPCService {
     package init(loop: ClientLoop, settings: GRPCSettings, methods: [String: Method]) {
         (self.loop, self.settings) = (loop, settings)
         self.methods = MethodTable(methods, meter: settings.meter)
-        memory = CallMemory(bytesMax: settings.memoryBytesMax)
+        memory = CallMemory(settings)
     }
 
     /// Serves a connection whose TLS handshake, if any, is complete.

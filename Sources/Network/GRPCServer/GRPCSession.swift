@@ -84,7 +84,7 @@ package final class GRPCSession {
 
     /// Makes a session that shares its memory with no other.
     package convenience init(_ methods: MethodTable, _ settings: GRPCSettings) {
-        let memory = CallMemory(bytesMax: settings.memoryBytesMax)
+        let memory = CallMemory(settings)
         self.init(methods, settings, memory, isSecure: false, commonName: nil)
     }
 
@@ -315,6 +315,7 @@ package final class GRPCSession {
     // MARK: - From the calls
 
     var isExhausted: Bool { memory.isExhausted(forHolderOf: heldBytes) }
+    var isShortOfMemory: Bool { memory.isShort(forHolderOf: heldBytes) }
 
     func charge(_ bytes: Int) {
         heldBytes += bytes

@@ -11,6 +11,9 @@ package struct GRPCSettings: Sendable {
     package var headerBytesMax = 32 << 10
     /// The cap on the open calls of one event loop, with their unread and unsent messages.
     package var memoryBytesMax = 256 << 20
+    /// How far an event loop may raise its cap with request memory. A connection has only one loop,
+    /// so its share would otherwise fall with their number.
+    package var loanBytesMax = 0
     /// A connection may cancel this many calls at once, and a tenth of it each second.
     package var resetsMax = 20_000
 

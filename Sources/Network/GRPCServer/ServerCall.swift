@@ -85,7 +85,7 @@ final class ServerCall: Call, TurnTaker {
         if case .streaming(let handler) = reader { handler } else { nil }
     }
 
-    var isShortOfMemory: Bool { session?.isExhausted ?? true }
+    var isShortOfMemory: Bool { session?.isShortOfMemory ?? true }
 
     private func updateCharge() {
         var bytes = CallMemory.callBytes + queue.heldBytes + (unread?.capacity ?? 0)
@@ -265,7 +265,7 @@ final class ServerCall: Call, TurnTaker {
         }
         while let pieces = queue.duePieces {
             var piece = session.memory.takeBuffer()
-            let hasMore = pieces(&piece, session.isExhausted)
+            let hasMore = pieces(&piece, session.isShortOfMemory)
             guard queue.add(piece: piece, hasMore: hasMore) else { return .broken }
         }
         let count = queue.read(into: room, session.memory)

@@ -26,8 +26,11 @@ extension ServerConfiguration {
         settings.streamsMax = grpcTuning.streamsMax
         // Each event loop has a cap of its own, which must leave room for the largest message.
         let loopsCount = max(1, clientThreadCount(processorCount: Processors.usableCount))
-        let share = min(settings.memoryBytesMax, (memoryLimit ?? .max) / 8 / loopsCount)
-        settings.memoryBytesMax = max(share, 8 * settings.messageBytesMax)
+        let total = (memoryLimit ?? .max) / 8
+        let ofOneLoop = min(settings.memoryBytesMax, total)
+        settings.memoryBytesMax = max(
+            min(ofOneLoop, total / loopsCount), 8 * settings.messageBytesMax)
+        settings.loanBytesMax = max(0, ofOneLoop - settings.memoryBytesMax)
         if clientTLS.isCertificateDemandedByFlag {
             settings.commonName = { PortSecurity.commonName(ofPeerOf: $0) }
         }
