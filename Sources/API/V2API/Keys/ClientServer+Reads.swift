@@ -104,6 +104,7 @@ extension ClientServer {
         let plan = ListingPlan(
             isRecursive: keys.isRecursive, keysOnly: page.keysOnly, isCount: page.isCount,
             limit: page.limit, time: time, version: storeIndex)
+        if node.isDirectory { listing.fitPieces(to: configuration.http.requestMemory) }
         let isWhole = listing.begin(node, key: key, after: after, plan, into: &body)
         if page.limit != .max, listing.isCut || !isWhole, let tree {
             let now = MachineClock.monotonicNanoseconds
@@ -129,7 +130,6 @@ extension ClientServer {
 private final class ListingStream: BodyStream, @unchecked Sendable {
     private var begun: [UInt8]?
     private var writer: ListingWriter
-    private var piece = ByteWriter(capacity: ListingWriter.pieceBytesMax + 4096)
     private var isDone = false
     private let memory: Budget.Share
 
@@ -137,15 +137,16 @@ private final class ListingStream: BodyStream, @unchecked Sendable {
         self.begun = begun
         self.writer = writer
         memory = Budget.Share(of: budget)
-        memory.resize(to: begun.count + piece.room)
+        memory.resize(to: begun.count)
     }
 
     func next() -> [UInt8]? {
         if let bytes = begun.take() { return bytes }
         guard !isDone else { return nil }
-        piece.removeAll()
+        writer.fitPieces(to: memory.budget)
+        var piece = ByteWriter(capacity: writer.pieceBytes + 4096)
         isDone = writer.resume(into: &piece)
-        memory.resize(to: piece.count + piece.room)
+        memory.resize(to: piece.count)
         return Array(piece.bytes)
     }
 }

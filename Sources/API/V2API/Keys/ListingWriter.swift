@@ -1,3 +1,4 @@
+internal import ClientPort
 internal import RouteServer
 internal import V2Store
 
@@ -25,7 +26,9 @@ struct ListingWriter: ~Copyable {
     /// The size of a piece. It takes about 100 µs, and most answers are smaller.
     static let pieceBytesMax = 64 << 10
     private static let pieceStepsMax = 4096
+    private static let shortPieceBytes = 8 << 10
 
+    private(set) var pieceBytes = pieceBytesMax
     private var plan = ListingPlan()
     private var walk: NodeWalk?
     /// The key of the directory being written, escaped for JSON.
@@ -81,10 +84,17 @@ struct ListingWriter: ~Copyable {
         return resume(into: &out)
     }
 
+    /// Small pieces let many listings that begin together fit into the budget.
+    mutating func fitPieces(to budget: Budget) {
+        // Beyond the budget, only a listing that fits into one piece is served.
+        let short = budget.isExceeded ? V2Connection.smallAnswerBytes : Self.shortPieceBytes
+        pieceBytes = budget.used > budget.limit / 2 ? short : Self.pieceBytesMax
+    }
+
     /// Writes the next piece. Returns whether it was the last.
     mutating func resume(into out: inout ByteWriter) -> Bool {
         var steps = Self.pieceStepsMax
-        while out.count < Self.pieceBytesMax, steps > 0 {
+        while out.count < pieceBytes, steps > 0 {
             steps -= 1
             guard let step = walk?.next() else {
                 finish(isCut: false, into: &out)
