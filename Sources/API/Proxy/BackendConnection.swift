@@ -40,6 +40,12 @@ final class BackendConnection: ChannelDuplexHandler {
         if pool.hasMemoryLimit {
             // The kernel would grow the buffer to megabytes. It doubles this size.
             try channel.syncOptions?.setOption(.socketOption(.so_rcvbuf), value: .init(unsentMax))
+            // A channel keeps a buffer for each read of a turn, also while it is idle.
+            try channel.syncOptions?.setOption(.maxMessagesPerRead, value: 1)
+            try channel.syncOptions?.setOption(
+                .recvAllocator,
+                value: AdaptiveRecvByteBufferAllocator(
+                    minimum: 64, initial: 2048, maximum: 16 << 10))
         }
         var framing = HTTPRequestEncoder.Configuration()
         framing.automaticallySetFramingHeaders = false

@@ -84,6 +84,27 @@ import Testing
         #expect(try client.request("GET", "/v2/keys/a").body.count > value.count)
     }
 
+    /// Each watch takes the connection to the member that has just brought a large response.
+    @Test func readBuffersStayWithinTheMemoryLimit() throws {
+        try cluster.started()
+        let limit = 64 << 20
+        let proxy = try startProxy([
+            "--proxy", "on", "--initial-cluster", peers, "--max-memory-bytes", "\(limit)",
+        ])
+        let form = "value=" + String(repeating: "v", count: 900_000)
+        try #require(
+            try HTTPConnection(port: port).request("PUT", "/v2/keys/a", form: form).status == 201)
+        let watchers = try (0..<300).map { _ in
+            let client = try HTTPConnection(port: port)
+            try #require(try client.request("GET", "/v2/keys/a").status == 200)
+            try client.send("GET", "/v2/keys/a?wait=true")
+            _ = try client.head()
+            return client
+        }
+        #expect(ProcessFiles.number("RssAnon", of: proxy.processID) ?? .max < limit)
+        withExtendedLifetime(watchers) {}
+    }
+
     @Test func itWritesReadsAndWatchesWhileMembersDie() throws {
         try cluster.started()
         let proxy = try startProxy(["--proxy", "on", "--initial-cluster", peers])
