@@ -26,6 +26,13 @@ struct ImageVolumeTests {
             """)
     }
 
+    @Test func aHostWithBothDirectoriesKeepsItsWorkingDirectory() throws {
+        try expectInImage(
+            """
+            unset ETCD_DATA_DIR; up; test -d "$top/var/lib/etcd/default.etcd/member/wal"
+            """)
+    }
+
     @Test func aNewMemberUsesTheMountedVolume() throws {
         try expectInImage(
             """

@@ -78,6 +78,56 @@ struct RepairFromEtcdTests {
         #expect(cluster.sharing(on: 2)?["lastDifference"] == nil)
     }
 
+    @Test func anEtcdThatIsBehindWithoutAQuorumIsNoDifference() throws {
+        cluster.flags.removeLast()
+        try cluster.found(count: 3)
+        cluster.stop(2)
+        try cluster.put("k", on: 0)
+        for n in 0...1 { cluster.processes[n]?.stop(SIGTERM) }
+        cluster.stop(1)
+        try cluster.start(2, asKvd: false)
+        try waitUntil("its peer port") {
+            (try? HTTPConnection(port: cluster.setups[2].peerPort).request("GET", "/version"))
+                != nil
+        }
+        try cluster.start(0, asKvd: true)
+        #expect(try cluster.keys(on: 0) == ["k"])
+    }
+
+    @Test(.enabled(if: ExternalPrograms.etcdctl != nil, "no etcdctl on PATH"))
+    func aRestoreThatIsCopiedIntoAKvdsDirSharesTheLog() throws {
+        cluster.flags.removeLast()
+        try cluster.found(count: 3)
+        try cluster.put("k", on: 0)
+        try cluster.restart(2, after: SIGTERM, asKvd: true)
+        try cluster.makeLeader(2)
+        let (setups, file) = (Array(cluster.setups[..<3]), cluster.folder.path("backup.db"))
+        func snapshot(_ words: [String]) throws {
+            var call = Invocation(
+                [try #require(ExternalPrograms.etcdctl).path, "snapshot"] + words)
+            call.environment["ETCDCTL_API"] = "3"
+            try call.output()
+        }
+        try snapshot(["save", file, "--endpoints", setups[0].clientURL])
+        for n in 0..<3 { cluster.stop(n) }
+        for setup in setups {
+            let (data, new) = (setup.dataDirectory, cluster.folder.path("new/\(setup.name)"))
+            try snapshot([
+                "restore", file, "--data-dir", new, "--name", setup.name, "--initial-cluster",
+                MemberSetup.list(setups), "--initial-advertise-peer-urls", setup.peerURL,
+            ])
+            for part in ["member/snap", "member/wal"] {
+                try FileManager.default.removeItem(atPath: "\(data)/\(part)")
+                try FileManager.default.moveItem(
+                    atPath: "\(new)/\(part)", toPath: "\(data)/\(part)")
+            }
+        }
+        for n in 0...1 { try cluster.start(n, asKvd: false) }
+        try cluster.put("later", on: 0)
+        try cluster.start(2, asKvd: true)
+        #expect(try cluster.keys(on: 2) == ["k", "later"])
+    }
+
     @Test func aKvdSendsItsStateIfNoEtcdCan() throws {
         cluster.flags.append("--snapshot-count=5")
         try cluster.found(count: 2)

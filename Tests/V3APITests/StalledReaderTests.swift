@@ -115,8 +115,22 @@ extension LimitedMemberTests {
             let user = #"{"user":"\#(name)","password":"p","roles":\#(roles)}"#
             try #require(try client.json("PUT", "/v2/auth/users/\(name)", user).status == 200)
         }
-        #expect(try client.request("GET", "/v2/auth/users").status == 400)
+        #expect(try client.request("GET", "/v2/auth/users").status == 503)
         try limited.requireWithinLimit()
+    }
+
+    @Test func aForcedStartReadsALongLogAsAStream() throws {
+        let cluster = try KvdCluster(size: 1).started()
+        let value = [UInt8](repeating: 1, count: 200_000)
+        let keys = try KeysClient(cluster, 0)
+        for _ in 0..<290 {
+            let revision = try keys.put("k", value)
+            let _: CompactionResponse = try keys.grpc.call(
+                "/etcdserverpb.KV/Compact", CompactionRequest(revision: revision))
+        }
+        try cluster.restart(
+            0, adding: ["--max-memory-bytes", "\(64 << 20)", "--force-new-cluster"])
+        #expect(try KeysClient(cluster, 0).range(RangeRequest(prefix: "k")).count == 1)
     }
 
     @Test func observersShareTheLeadersValue() throws {

@@ -36,6 +36,16 @@ package struct MixedFiles<IO: FileStorage> {
                 == false
     }
 
+    /// Whether the log is a restore by etcd's tool on which no member has started. Changes nothing.
+    package static func holdsRestoreByEtcd(
+        walPath: String, storage: IO, within memory: MemoryCeiling
+    ) -> Bool {
+        guard let log = try? RestoredLog(walPath, storage: storage, within: memory) else {
+            return false
+        }
+        return log.snapshot.format == .etcd && !log.wasStarted
+    }
+
     private var storage: IO { directory.storage }
 
     /// Blocks. Changes nothing in a dir that only its member has written.

@@ -29,6 +29,16 @@ extension Recovery {
         return true
     }
 
+    /// `adoptCopy` holds all entries after the snapshot, and this reads them as a stream. Returns
+    /// nil unless the dir has no sign of a copy.
+    static func loadIfWhole(_ directory: DataDirectory<IO>, _ options: Options) -> Recovery? {
+        Heap.trim()
+        guard let found = try? load(directory, options), found.passedOver.isEmpty,
+            (try? found.log.checkNothingIsMissing(in: directory)) != nil
+        else { return nil }
+        return found
+    }
+
     /// `--rejoin` takes the term and the vote from the vote record. In a copy that record can be
     /// older than the log, so this brings it up to date.
     static func updateVoteRecord(

@@ -113,7 +113,15 @@ package struct Recovery<IO: FileStorage> {
             try Salvage.run(directory, options)
             return try load(directory, options)
         }
-        let isCopy = options.forcesNewCluster ? try adoptCopy(directory, options) : false
+        var isCopy = false
+        do throws(RecoveryError) {
+            if options.forcesNewCluster { isCopy = try adoptCopy(directory, options) }
+        } catch {
+            guard error.isMemoryShortage, let found = loadIfWhole(directory, options) else {
+                throw error
+            }
+            return found
+        }
         let problem: RecoveryError
         // Holds the lock of a log that is then salvaged.
         var refused: WAL<IO>?
@@ -211,7 +219,7 @@ extension HardState {
 
 extension RecoveredLog {
     /// Throws if the log ends before what was applied: see `AppliedIndexFile`.
-    fileprivate func checkNothingIsMissing(
+    func checkNothingIsMissing(
         in directory: DataDirectory<some FileStorage>
     ) throws(RecoveryError) {
         let file = AppliedIndexFile(directory, of: metadata.memberID)

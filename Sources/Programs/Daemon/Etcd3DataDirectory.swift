@@ -95,6 +95,13 @@ struct Etcd3DataDirectory {
     /// Whether kvd has never run here. Only kvd writes the vote record.
     var isUntouched: Bool { !Self.isFile("\(configuration.dataDirectory)/member/vote") }
 
+    /// Whether etcd's tool has made the log, which may have been copied into a kvd's dir.
+    var isNewlyRestored: Bool {
+        MixedFiles.holdsRestoreByEtcd(
+            walPath: configuration.walPath, storage: storage,
+            within: configuration.recoveryOptions.memory)
+    }
+
     /// Reads the database's first pages, and possibly the log. Blocks.
     var findings: ConfigurationProblems {
         var findings = ConfigurationProblems()

@@ -45,11 +45,12 @@ struct MemberStartup {
         _ configuration: ServerConfiguration, _ inquiry: ClusterProbe
     ) throws(StartError) -> Result {
         var etcd: EtcdRelease?
-        if let etcd3 = Etcd3DataDirectory(configuration), etcd3.isUntouched,
-            !configuration.forcesNewCluster
+        if let etcd3 = Etcd3DataDirectory(configuration), !configuration.forcesNewCluster,
+            etcd3.isUntouched || etcd3.isNewlyRestored
         {
             etcd = try inquiry.runningEtcd3(among: etcd3.peers())
-            if let etcd {
+            // A trial would read the earlier member's files, which `MixedFiles` drops.
+            if let etcd, etcd3.isUntouched {
                 try ImportCheck.run(StartMemory(configuration), as: etcd, inquiry.client)
             }
         }

@@ -39,7 +39,10 @@ package struct ImageLayout: Sendable {
         guard access(image.ownVolume, F_OK) == 0, access(image.etcdVolume, F_OK) == 0 else {
             return nil
         }
-        guard !isAtRoot, image.beginsAtRoot(roughValues(arguments, environment)) else {
+        // A host can have both directories, too. The image always has the variable.
+        guard !isAtRoot, environment["ETCD_DATA_DIR"] != nil,
+            image.beginsAtRoot(roughValues(arguments, environment))
+        else {
             return image
         }
         return layout(isAtRoot: chdir("\(root)/") == 0)

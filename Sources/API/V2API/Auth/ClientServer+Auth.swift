@@ -244,6 +244,7 @@ extension AuthError.Kind {
         case .notFound: .notFound
         case .conflict: .conflict
         case .unreadable: .internalServerError
+        case .tooLarge: .serviceUnavailable
         }
     }
 }

@@ -6,6 +6,8 @@ package struct AuthError: Error, Equatable, Sendable {
         case badRequest, forbidden, notFound, conflict
         /// An entry in the store is not in etcd's format.
         case unreadable
+        /// The answer does not fit into the memory that is free.
+        case tooLarge
     }
 
     package let kind: Kind
@@ -55,7 +57,7 @@ package struct AuthError: Error, Equatable, Sendable {
 
     static func usersPageTooLarge(_ bytesMax: Int) -> AuthError {
         make(
-            .badRequest,
+            .tooLarge,
             "The users with their roles take more than \(bytesMax) bytes. Read each user by its "
                 + "name, or raise the memory limit.")
     }
