@@ -169,13 +169,14 @@ import Testing
 
     /// Stops the mirror until the target has lost a node that the source keeps refreshing.
     private func expectReturn(
-        of path: String, _ mirror: ChildProcess, isThere: () throws -> Bool,
+        of path: String, _ mirror: ChildProcess, renewal: String = "refresh=true",
+        isThere: () throws -> Bool,
         meanwhile: () throws -> Void = {}
     ) throws {
         func wait(for wanted: Bool) throws {
             try waitUntil("\(path) is there: \(wanted)") {
                 _ = try source.client(0).request(
-                    "PUT", "/v2/keys\(path)", form: "ttl=4&refresh=true&prevExist=true")
+                    "PUT", "/v2/keys\(path)", form: "ttl=4&\(renewal)&prevExist=true")
                 usleep(50_000)
                 return try isThere() == wanted
             }
@@ -189,8 +190,8 @@ import Testing
         try wait(for: true)
     }
 
-    @Test(arguments: [false, true])
-    func aDirectoryThatExpiredOnTheTargetComesBack(isMadeAgain: Bool) throws {
+    @Test(arguments: [(false, "refresh=true"), (true, "refresh=true"), (false, "dir=true")])
+    func aDirectoryThatExpiredOnTheTargetComesBack(isMadeAgain: Bool, renewal: String) throws {
         let target = try KvdCluster(size: 1).started()
         let mirror = try follow(
             "--from \(kvctl.endpoints) -e \(Self.url(target)) --hidden /service/_h")
@@ -198,12 +199,27 @@ import Testing
         let paths = ["/v2/keys/service/address", "/v2/keys/service/_h/k"]
         _ = try source.client(0).request("PUT", "/v2/keys/service", form: "dir=true&ttl=4")
         for path in paths { _ = try source.client(0).request("PUT", path, form: "value=1") }
-        try expectReturn(of: "/service", mirror) {
+        try expectReturn(of: "/service", mirror, renewal: renewal) {
             try paths.allSatisfy { try target.client(0).request("GET", $0).status == 200 }
         } meanwhile: {
             guard isMadeAgain else { return }
             _ = try target.client(0).request("PUT", "/v2/keys/service/port", form: "value=1")
         }
+    }
+
+    @Test func aDirectoryThatExpiredOnTheTargetAndLostItsTTLComesBack() throws {
+        let target = try KvdCluster(size: 1).started()
+        let mirror = try follow("--from \(kvctl.endpoints) -e \(Self.url(target))")
+        defer { mirror.stop() }
+        func waitForKey() throws {
+            try waitUntil("the key") {
+                try target.client(0).request("GET", "/v2/keys/d/k").status == 200
+            }
+        }
+        try kvctl.expect("kvctl mkdir /d --ttl 900; kvctl set /d/k 1", "")
+        try waitForKey()
+        try kvctl.expect("kvctl rm -r /d -e \(Self.url(target)); kvctl updatedir /d", "")
+        try waitForKey()
     }
 
     @Test(.enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))

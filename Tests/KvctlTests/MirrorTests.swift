@@ -133,7 +133,7 @@ struct MirrorTests {
         let pass = try await TreePass(
             .following, source: ends[0], target: KeysTarget(ends[1]), scope: MirrorScope("/"),
             skipped: SkippedKeys(), emptied: emptied, late: late)
-        #expect(try await pass.correct("/d", after: [.expiry]))
+        #expect(try await pass.correct("/d", after: [.renewal]))
         #expect(emptied.take(hidden) == isLost)
         #expect(late.isEmpty != (isLost && key == "/d/k"))
         withExtendedLifetime(clusters) {}

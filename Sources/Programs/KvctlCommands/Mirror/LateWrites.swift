@@ -8,9 +8,13 @@ final class LateWrites: Sendable {
         /// Writes or removes a key.
         case key
         case directory
-        /// Gives a directory a TTL.
+        /// Writes a directory with a TTL. Its retry makes an expired one again, without its keys.
         case expiry
+        /// Renews a directory's TTL.
+        case renewal
         case treeRemoval
+
+        static let ofDirectory: Set<Kind> = [.directory, .expiry, .renewal]
     }
 
     /// Longer than a member's request timeout, and the silence after which it closes a link.
@@ -35,7 +39,7 @@ final class LateWrites: Sendable {
             // The write of a newer change may have come before the correction.
             guard !isSettled else { continue }
             expect(key)
-            if !doubt.kinds.isDisjoint(with: [.directory, .expiry]) { expect(key, .treeRemoval) }
+            if !doubt.kinds.isDisjoint(with: Kind.ofDirectory) { expect(key, .treeRemoval) }
         }
     }
 }

@@ -22,8 +22,8 @@ struct MirrorBatch: Sendable {
 
         var kind: LateWrites.Kind {
             switch self {
-            case .put(let node), .renew(let node):
-                node.value != nil ? .key : node.ttl == nil ? .directory : .expiry
+            case .put(let node): node.value != nil ? .key : node.ttl == nil ? .directory : .expiry
+            case .renew(let node): node.value != nil ? .key : .renewal
             case .remove(let isDirectory): isDirectory ? .treeRemoval : .key
             }
         }

@@ -174,6 +174,13 @@ final class TreePass: MirrorPass {
     private func writePending(_ mirrored: MirroredKeys) async throws {
         while var batch = await pending.next() {
             batch.dropRenewals(unless: sessions.contains)
+            // A put would hide that the directory has expired on the target, and a renewal tells.
+            for case (let key, .put(let node)) in batch.changes
+            where node.value == nil && target.hasDirectories && sessions.contains(key) {
+                var probe = node
+                probe.ttl = node.ttl ?? 3600
+                try await writer.write([(key, .renew(probe))])
+            }
             for (key, change) in batch.changes {
                 switch change {
                 case .put(let node):
@@ -198,7 +205,9 @@ final class TreePass: MirrorPass {
     private func copyAgain(_ key: ByteString) async throws {
         let root = try await patientTree(key.description).node
         // The source has lost it, too, or a pending change replaces it.
-        guard root.secondsToLive != nil else { return }
+        guard root.secondsToLive != nil || (root.isDirectory && root.modifiedIndex != 0) else {
+            return
+        }
         let nodes = ([root] + root.descendants).map { (ByteString($0.key), MirroredNode($0)) }
         try await put(Dictionary(nodes, uniquingKeysWith: { $1 }))
         if root.isDirectory { emptied.recordRemoval(of: key) }
@@ -230,8 +239,10 @@ final class TreePass: MirrorPass {
         var lost: [ByteString: MirroredNode]?
         if let root, kinds.contains(.treeRemoval) {
             lost = nodes(root.descendants)
-        } else if let root, root.isDirectory, kinds.contains(.expiry), target.hasDirectories {
-            lost = await missing(among: nodes(root.descendants), ifExpired: key)
+        } else if let root, root.isDirectory, target.hasDirectories,
+            let kind = [.expiry, .renewal].first(where: kinds.contains)
+        {
+            lost = await missing(among: nodes(root.descendants), below: key, after: kind)
         }
         do {
             try await rewrite(key, as: root, after: kinds)
@@ -248,16 +259,17 @@ final class TreePass: MirrorPass {
 
     /// Returns nil if the directory has outlasted the late write. If the target does not tell, the
     /// directory is due again.
-    private func missing(among nodes: [ByteString: MirroredNode], ifExpired key: ByteString) async
-        -> [ByteString: MirroredNode]?
-    {
+    private func missing(
+        among nodes: [ByteString: MirroredNode], below key: ByteString, after kind: LateWrites.Kind
+    ) async -> [ByteString: MirroredNode]? {
         do throws(MirrorError) {
             let there = try await target.contents(of: key)
             // A write below an expired directory makes it again, without its TTL.
-            return there[key]?.ttl == nil ? nodes.filter { there[$0.key] == nil } : nil
+            if kind == .renewal, there[key]?.ttl != nil { return nil }
+            return nodes.filter { there[$0.key] == nil }
         } catch {
             guard case .unavailable = error else { return nodes }
-            writer.late.expect(key, .expiry)
+            writer.late.expect(key, kind)
             return nil
         }
     }
@@ -265,7 +277,7 @@ final class TreePass: MirrorPass {
     private func rewrite(_ key: ByteString, as root: Node?, after kinds: Set<LateWrites.Kind>)
         async throws
     {
-        let isOfDirectory = !kinds.isDisjoint(with: [.directory, .expiry])
+        let isOfDirectory = !kinds.isDisjoint(with: LateWrites.Kind.ofDirectory)
         if isOfDirectory, root?.isDirectory != true, target.hasDirectories {
             try await writer.write([(key, .remove(isDirectory: true))])
         } else if kinds.contains(.key), root == nil || root?.isDirectory == true {
