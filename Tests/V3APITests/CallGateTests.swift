@@ -29,6 +29,21 @@ import V3Model
         for member in server.cluster.members[1...] { member?.kill(SIGCONT) }
     }
 
+    @Test func anUnusedKeySpaceWaitsForNoLeader() throws {
+        let server = try KeysCluster(size: 2)
+        let keys = server.keys
+        server.cluster.killNine(1)
+        try waitUntil("no leader") {
+            let status: StatusResponse = try keys.grpc.call(
+                "/etcdserverpb.Maintenance/Status", EmptyMessage())
+            return status.leader == 0
+        }
+        let read = TxnRequest(success: [.range(RangeRequest(key: [1], serializable: true))])
+        let _: TxnResponse = try keys.grpc.call("/etcdserverpb.KV/Txn", read)
+        keys.grpc.metadata["hasleader"] = "true"
+        #expect(throws: V3Error.noLeader) { try keys.put("k") }
+    }
+
     @Test(arguments: ["0", "2"]) func aWatchWaitsForTheFirstLeader(threads: String) throws {
         let server = try KeysCluster(size: 3, ["--client-threads", threads])
         let first = try isolateFirst(of: server) { try $0.put("k") }

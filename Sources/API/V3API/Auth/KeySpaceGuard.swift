@@ -41,19 +41,33 @@ final class KeySpaceGuard {
         for (path, method) in methods where Self.services.contains(where: path.hasPrefix) {
             // Health checks read a key, and take only etcd's text as a sign of life.
             let refusal = path.hasSuffix("/Range") ? V3Error.permissionDenied : Self.closed
-            let opens = Self.opening.contains { path.hasSuffix($0) }
+            let mayOpen = Self.opening.contains { path.hasSuffix($0) }
+            let isTxn = path.hasSuffix("/Txn")
             methods[path] = method.guarded(
-                passes: { [self] _, _ in
-                    isUsed || (opens ? root.v3.outline.users.isEnabled : !root.isInForce)
+                passes: { [self] _, request in
+                    if isUsed || root.v3.outline.users.isEnabled { return true }
+                    let opens = mayOpen && !(isTxn && request.map(onlyReads) == true)
+                    return !opens && !root.isInForce
                 },
-                hold: { [root] call, then in
-                    // A member that lags may not know yet that v2 auth is on.
-                    root.v3.readOutline(isSerializable: !opens, for: call) { _ in
-                        root.admit(call, else: refusal, then: then)
-                    }
-                })
+                hold: { [self] in admit($0, isCurrent: mayOpen, else: refusal, then: $1) })
         }
         return methods
+    }
+
+    private func onlyReads(_ bytes: UnsafeRawBufferPointer) -> Bool {
+        let request: TxnRequest? = try? root.v3.decode(bytes)
+        return request?.isReadOnly == true
+    }
+
+    /// - Parameter isCurrent: catches up first, as this member may not know yet that v2 auth is on.
+    private func admit(
+        _ call: any Call, isCurrent: Bool, else refusal: V3Error, then: @escaping () -> Void
+    ) {
+        guard isCurrent else { return root.admit(call, else: refusal, then: then) }
+        do { try root.v3.admit(call, onLearner: true) } catch { return call.finish(error) }
+        root.v3.readOutline(isSerializable: false, for: call) { [root] _ in
+            root.admit(call, else: refusal, then: then)
+        }
     }
 
     private static func refusing(_ method: Method) -> Method {

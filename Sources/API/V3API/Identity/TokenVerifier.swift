@@ -56,7 +56,11 @@ package struct TokenVerifier {
                 of: $0, in: state.v3.users, now: MachineClock.monotonicNanoseconds,
                 unixSeconds: WallClock.unixNanoseconds / 1_000_000_000)
         }
-        try state.v3.users.authorizeRoot(caller ?? Caller())
+        let users = state.v3.users
+        if let caller, users.isEnabled, users.hasNewPassword(since: caller) {
+            throw .authRevisionOld
+        }
+        try users.authorizeRoot(caller ?? Caller())
     }
 
     private func verify(simple text: String, _ users: UserTable, _ now: Int64) -> (Caller, Int64)? {
