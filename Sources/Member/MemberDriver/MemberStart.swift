@@ -162,6 +162,7 @@ package struct MemberStart<Disk: FileStorage> {
         isForced = recovery.isForced
         isFenced = try directory.keepsFence(
             beginsHistory: recovery.claim.stage != .settled || recovery.isForced)
+        directory.setLogBound(isFenced || isRejoining)
         wantsSnapshot = isRestart && !recovery.hasOwnSnapshot && recovery.isEtcds
         let verb = isRestart ? "restarting" : "starting"
         let commit = isRestart ? " at commit index \(log.hardState.commit)" : ""

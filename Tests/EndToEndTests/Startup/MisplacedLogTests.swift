@@ -48,9 +48,15 @@ import Testing
     @Test func aLogThatHasLostEntriesNeedsItsDataDir() throws {
         let (data, fast) = (try bench.unpack(Self.fixture), bench.folder.path("fast"))
         try FileManager.default.moveItem(atPath: "\(data)/member/wal", toPath: fast)
+        let (flags, aside) = (["--data-dir", data, "--wal-dir", fast], bench.folder.path("a/b"))
         try DataDirectory.open(data, storage: PosixStorage(), walPath: fast).leave(.rejoining)
-        try FileManager.default.removeItem(atPath: data)
-        try bench.expectRefusal(["--data-dir", data, "--wal-dir", fast], "is unsafe without it")
+        try FileManager.default.createDirectory(atPath: aside, withIntermediateDirectories: true)
+        try FileManager.default.moveItem(atPath: data, toPath: "\(aside)/data")
+        try bench.expectRefusal(flags, "is unsafe without it")
+        try FileManager.default.moveItem(atPath: "\(aside)/data", toPath: data)
+        try FileManager.default.removeItem(atPath: "\(data)/member/REJOIN")
+        try bench.expectStart(flags)
+        #expect(!FileManager.default.fileExists(atPath: "\(fast)/.needs-member"))
     }
 
     @Test func theDatabaseOfEtcd3ShowsThatALogIsMissing() throws {

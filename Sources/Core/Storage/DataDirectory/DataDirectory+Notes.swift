@@ -17,19 +17,22 @@ extension DataDirectory {
         try storage.kind(of: path(of: note)) != nil
     }
 
-    /// An empty file beside a log outside `member`. It says that `member` has had a note without
-    /// which the log is unsafe to start.
+    /// An empty file beside a log outside `member`. It says that `member` has a note without which
+    /// the log is unsafe to start.
     package static func bindingPath(in walPath: String) -> String { "\(walPath)/.needs-member" }
 
-    /// Creates the file at `bindingPath`. A full disk must not keep the note itself from its place.
-    package func bindLog() {
-        guard walPath != "\(memberPath)/wal" else { return }
-        try? storage.open(Self.bindingPath(in: walPath), for: .creatingIfMissing).sync()
+    /// Creates or removes the file at `bindingPath`. A failure must not keep the note itself from
+    /// its place, and the next start tries again.
+    package func setLogBound(_ isBound: Bool) {
+        let path = Self.bindingPath(in: walPath)
+        guard walPath != "\(memberPath)/wal", ((try? storage.kind(of: path)) != nil) != isBound
+        else { return }
+        try? isBound ? storage.open(path, for: .creatingIfMissing).sync() : storage.remove(path)
         try? storage.syncDirectory(walPath)
     }
 
     public func leave(_ note: DataDirectoryNote) throws(StorageError) {
-        if note == .rejoining { bindLog() }
+        if note == .rejoining { setLogBound(true) }
         let file = try storage.open(path(of: note), for: .creatingIfMissing)
         try file.sync()
         try storage.syncDirectory(memberPath)

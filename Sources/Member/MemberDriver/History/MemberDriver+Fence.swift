@@ -80,7 +80,7 @@ extension MemberDriver {
     func saveFence() {
         guard fence.beginSaving(now: io.clocks.monotonic) else { return }
         writeNote { [fenceFile] directory throws(StorageError) in
-            directory.bindLog()
+            directory.setLogBound(true)
             try fenceFile.create()
         } then: { [weak self] error in
             guard let self else { return }
