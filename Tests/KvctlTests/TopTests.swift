@@ -46,6 +46,23 @@ import Testing
         }
     }
 
+    /// The file is larger than a log segment, so only it reaches the limit.
+    @Test func aFullAuditLogKeepsNoPartOfALine() throws {
+        let place = try TemporaryDirectory()
+        let (log, size) = (place.path("audit.log"), 200 << 20)
+        try Invocation(["truncate", "-s", "\(size)", log]).output()
+        let cluster = try KvdCluster(size: 1, extra: ["--audit-log", log]).started()
+        let member = try #require(cluster.members[0])
+        try Invocation(["prlimit", "--pid", "\(member.processID)", "--fsize=\(size + 10)"]).output()
+        _ = try cluster.client(0).request("PUT", "/v2/keys/a", form: "value=1")
+        try member.waitForLog("File too large")
+        try FileManager.default.moveItem(atPath: log, toPath: log + ".1")
+        try waitUntil("the line") {
+            (try? String(contentsOfFile: log, encoding: .utf8))?.hasSuffix("\n") == true
+        }
+        #expect(try String(contentsOfFile: log, encoding: .utf8).hasPrefix("{"))
+    }
+
     /// The first backup is too large for the socket's buffers, so it blocks the second.
     @Test func theAuditLogTellsARefusedBackup() throws {
         let place = try TemporaryDirectory()
