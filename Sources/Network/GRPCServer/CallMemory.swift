@@ -31,10 +31,9 @@ final class CallMemory {
         bytes > cap / 2 || (heldBytes > cap && bytes > cap / 1024)
     }
 
-    /// Whether a connection that holds `bytes` should make its responses in small pieces.
-    func isShort(forHolderOf bytes: Int) -> Bool {
-        exceeds(ownCap / 2, holding: bytes) && !canRaiseCap(to: 2 * max(2 * bytes, heldBytes))
-    }
+    /// Whether a connection that holds `bytes` should make its responses in small pieces. A loan is
+    /// only for bytes that cannot wait.
+    func isShort(forHolderOf bytes: Int) -> Bool { exceeds(ownCap / 2, holding: bytes) }
 
     /// Whether a connection that holds `bytes` may take no more.
     func isExhausted(forHolderOf bytes: Int) -> Bool {
@@ -51,7 +50,9 @@ final class CallMemory {
     /// Charges the lender for the bytes beyond the cap, in steps, as other threads share it.
     private func settleLoan() {
         let step = Self.loanStepBytes
-        let bytes = (max(0, heldBytes - bytesMax) + step - 1) / step * step
+        let excess = (max(0, heldBytes - bytesMax) + step - 1) / step * step
+        // Small connections and the responses to writes pass the cap without a loan.
+        let bytes = min(excess, loanBytesMax, lender.budget.limit / 2)
         if exchange(&loanBytes, with: bytes) != bytes { lender.resize(to: bytes) }
     }
 

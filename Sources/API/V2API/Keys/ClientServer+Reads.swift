@@ -104,7 +104,9 @@ extension ClientServer {
         let plan = ListingPlan(
             isRecursive: keys.isRecursive, keysOnly: page.keysOnly, isCount: page.isCount,
             limit: page.limit, time: time, version: storeIndex)
-        if node.isDirectory { listing.fitPieces(to: configuration.http.requestMemory) }
+        if node.isDirectory {
+            listing.fitPieces(to: configuration.http.requestMemory, isFirst: true)
+        }
         let isWhole = listing.begin(node, key: key, after: after, plan, into: &body)
         if page.limit != .max, listing.isCut || !isWhole, let tree {
             let now = MachineClock.monotonicNanoseconds
@@ -143,7 +145,7 @@ private final class ListingStream: BodyStream, @unchecked Sendable {
     func next() -> [UInt8]? {
         if let bytes = begun.take() { return bytes }
         guard !isDone else { return nil }
-        writer.fitPieces(to: memory.budget)
+        writer.fitPieces(to: memory.budget, isFirst: false)
         var piece = ByteWriter(capacity: writer.pieceBytes + 4096)
         isDone = writer.resume(into: &piece)
         memory.resize(to: piece.count)

@@ -85,9 +85,10 @@ struct ListingWriter: ~Copyable {
     }
 
     /// Small pieces let many listings that begin together fit into the budget.
-    mutating func fitPieces(to budget: Budget) {
-        // Beyond the budget, only a listing that fits into one piece is served.
-        let short = budget.isExceeded ? V2Connection.smallAnswerBytes : Self.shortPieceBytes
+    mutating func fitPieces(to budget: Budget, isFirst: Bool) {
+        // Beyond the budget, only a listing that fits into its first piece is served.
+        let short =
+            isFirst && budget.isExceeded ? V2Connection.smallAnswerBytes : Self.shortPieceBytes
         pieceBytes = budget.used > budget.limit / 2 ? short : Self.pieceBytesMax
     }
 

@@ -264,7 +264,8 @@ final class TreePass: MirrorPass {
     ) async -> [ByteString: MirroredNode]? {
         do throws(MirrorError) {
             let there = try await target.contents(of: key)
-            // A write below an expired directory makes it again, without its TTL.
+            // A write below an expired directory makes it again, without its TTL. One that has no
+            // TTL at the source either looks the same, and a missing key is the greater harm.
             if kind == .renewal, there[key]?.ttl != nil { return nil }
             return nodes.filter { there[$0.key] == nil }
         } catch {
