@@ -191,6 +191,19 @@ import Testing
         #expect(try counts() == ["a": 5, "c": 60])
     }
 
+    /// The old mark is beyond the restored log, and a start drops it.
+    @Test(arguments: hasEtcd ? [false, true] : [false])
+    func restoredFoldersInTheOldDirPassTheChecks(byEtcd: Bool) throws {
+        try restore(byEtcd: byEtcd)
+        let dump = ProcessSupport.executable("kvd-dump").path
+        try shell(
+            """
+            rm -r m1.etcd/member/snap m1.etcd/member/wal
+            cp -r restored/member/snap restored/member/wal m1.etcd/member
+            \(dump) stat m1.etcd; \(dump) verify m1.etcd
+            """)
+    }
+
     @Test func aRestoredLogBesideOldSegmentsIsRefused() throws {
         try restore(byEtcd: false)
         try shell(

@@ -46,6 +46,16 @@ package struct MixedFiles<IO: FileStorage> {
         return log.snapshot.format == .etcd && !log.wasStarted
     }
 
+    /// Whether `settle` drops the mark, because the log is from a restore. Changes nothing.
+    package static func dropsMark(walPath: String, snapPath: String, storage: IO) -> Bool {
+        guard let log = try? RestoredLog(walPath, storage: storage, within: .unlimited),
+            !log.hasOtherSegments
+        else { return false }
+        let snapshots = SnapshotDirectory(snapPath, storage: storage)
+        return log.snapshot.format == .etcd
+            || (try? isUnstarted(log.snapshot, in: snapshots, within: .unlimited)) == true
+    }
+
     private var storage: IO { directory.storage }
 
     /// Blocks. Changes nothing in a dir that only its member has written.
@@ -90,7 +100,9 @@ package struct MixedFiles<IO: FileStorage> {
             try storage.kind(of: directory.markPath)
         }
         guard mark != nil else { return }
-        if !isEtcds, try !isUnstarted(log.snapshot) { return }
+        if !isEtcds, try !Self.isUnstarted(log.snapshot, in: snapshots, within: options.memory) {
+            return
+        }
         options.logger.notice(
             "the log is from a restore, so the previous member's metadata is discarded")
         try setAside(
@@ -102,12 +114,14 @@ package struct MixedFiles<IO: FileStorage> {
     }
 
     /// A log of --rejoin can have the records of a restore, but the snapshot of a running cluster.
-    private func isUnstarted(_ name: SnapshotName) throws(RecoveryError) -> Bool {
-        guard let image = try snapshots.loadIfIntact(name, within: options.memory)?.image else {
+    private static func isUnstarted(
+        _ name: SnapshotName, in snapshots: SnapshotDirectory<IO>, within memory: MemoryCeiling
+    ) throws(RecoveryError) -> Bool {
+        guard let image = try snapshots.loadIfIntact(name, within: memory)?.image else {
             return false
         }
-        let state = MemberState(options: options.store)
-        state.restore(image, monotonic: options.monotonic)
+        let state = MemberState(options: StateOptions())
+        state.restore(image, monotonic: 0)
         return state.hasOnlyUnstartedMembers
     }
 

@@ -66,7 +66,12 @@ struct LogCheck {
         }
         let isRejoining = try files.notes(storage).contains(.rejoining)
         (self.replay, problem, logBytes) = (replay, refusal, bytes)
-        lostIndex = isRejoining ? nil : lost
+        let isRestored =
+            lost != nil
+            && files.snapPath.map {
+                MixedFiles.dropsMark(walPath: files.walPath, snapPath: $0, storage: storage)
+            } == true
+        lostIndex = isRejoining || isRestored ? nil : lost
     }
 
     /// Returns the snapshot that a start takes, and why it refuses the log after it.
