@@ -220,6 +220,10 @@ import Testing
     func halfOfARestoreIsRefused(folder: String, words: String) throws {
         try restore(byEtcd: true)
         try shell("rm -r m1.etcd/member/\(folder); cp -r restored/member/\(folder) m1.etcd/member")
+        if folder == "wal" {
+            let dump = ProcessSupport.executable("kvd-dump").path
+            try shell("for check in stat verify; do \(dump) $check m1.etcd && exit 1; done; true")
+        }
         try expectRefusal(words)
     }
 

@@ -51,9 +51,14 @@ package struct MixedFiles<IO: FileStorage> {
         guard let log = try? RestoredLog(walPath, storage: storage, within: .unlimited),
             !log.hasOtherSegments
         else { return false }
-        let snapshots = SnapshotDirectory(snapPath, storage: storage)
-        return log.snapshot.format == .etcd
-            || (try? isUnstarted(log.snapshot, in: snapshots, within: .unlimited)) == true
+        guard log.snapshot.format == .etcd else {
+            let snapshots = SnapshotDirectory(snapPath, storage: storage)
+            return (try? isUnstarted(log.snapshot, in: snapshots, within: .unlimited)) == true
+        }
+        // A start refuses etcd's log without its database.
+        let database = EtcdDatabaseName.current.path(in: snapPath)
+        return (try? storage.kind(of: database)) == .file
+            && !DatabasePlaceholder.exists(at: database, storage)
     }
 
     private var storage: IO { directory.storage }
