@@ -89,7 +89,7 @@ final class FrontHandler: ChannelDuplexHandler {
     /// The client has given up, or the member reports an error.
     func noteUnserved() {
         guard let current, let backend = current.backend, let sentAt = current.sentAt,
-            current.status == 0, server.now - sentAt >= ProxyServer.patienceMin, !current.isWatch,
+            current.status == 0, server.now - sentAt >= server.patienceMin, !current.isWatch,
             Self.isPrompt(current.head.uri)
         else { return }
         server.leftUnserved(by: backend.url)

@@ -27,6 +27,8 @@ package struct ProxyConfiguration: Sendable {
     package var unreadBytesMax: Int?
     /// TLS for the members' client and peer ports, which use the same files, as in etcd.
     package var security = TransportSecurity()
+    /// A shorter wait or run of errors says nothing about a member.
+    var patienceMin = Duration.milliseconds(900)
 
     package init(seeds: [EndpointURL]) { self.seeds = seeds }
 

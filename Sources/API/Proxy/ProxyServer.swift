@@ -220,8 +220,8 @@ package final class ProxyServer {
 
     // MARK: - Endpoints
 
-    /// In nanoseconds. A shorter wait or run of errors says nothing about a member.
-    static let patienceMin: Int64 = 900_000_000
+    /// In nanoseconds.
+    var patienceMin: Int64 { configuration.patienceMin.inNanoseconds }
     /// After a longer time, an error begins a new run.
     private static let refusalGapMax: Int64 = 60_000_000_000
 
@@ -284,7 +284,7 @@ package final class ProxyServer {
             $0.url == url && (outlastsGaps || now - $0.last < Self.refusalGapMax) ? $0 : nil
         }
         let since = run?.since ?? now
-        refusing = now - since < Self.patienceMin ? (url, since, now) : nil
+        refusing = now - since < patienceMin ? (url, since, now) : nil
         if refusing == nil { selector.demote(url) }
     }
 

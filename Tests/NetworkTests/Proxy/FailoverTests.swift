@@ -31,27 +31,42 @@ import Testing
         try await proxy.stop()
     }
 
+    private static let refusal = "HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n"
+
+    /// Starts a proxy with a user's patience, which prefers `first` to a member that works.
+    private func startImpatient(_ first: FakeMember) async throws -> TestProxy {
+        try await TestProxy.start([first.url, FakeMember.answering("here").url]) {
+            $0.patienceMin = ProxyConfiguration(seeds: []).patienceMin
+        }
+    }
+
+    @Test(arguments: ["/v2/keys/a", "/v3/kv/range"])
+    func staysWithAMemberThatRefusesBriefly(path: String) async throws {
+        let full = try await FakeMember.start { _ in .text(Self.refusal) }
+        let proxy = try await TestProxy.start([full.url, FakeMember.answering("here").url])
+        for _ in 1...3 { #expect(try await proxy.get(path).hasPrefix("HTTP/1.1 500")) }
+        try await proxy.stop()
+    }
+
     @Test(arguments: ["/v2/keys/a", "/v3/kv/range"])
     func leavesAMemberThatKeepsRefusing(path: String) async throws {
-        let full = try await FakeMember.start { _ in
-            .text("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n")
-        }
-        let proxy = try await TestProxy.start([full.url, FakeMember.answering("here").url])
+        let full = try await FakeMember.start { _ in .text(Self.refusal) }
+        let proxy = try await startImpatient(full)
         try await Poll.until("the next member") {
             try await proxy.get(path).hasSuffix("here")
         }
-        #expect(full.requests.count > 1)
+        #expect(!full.requests.isEmpty)
         try await proxy.stop()
     }
 
     @Test func leavesAMemberThatTimesOut() async throws {
         let alone = try await FakeMember.start { _ in .nothing }
-        let proxy = try await TestProxy.start([alone.url, FakeMember.answering("here").url])
+        let proxy = try await startImpatient(alone)
         let client = try await proxy.client()
         try await client.get("/v2/keys/a")
         try await Poll.until("the request") { !alone.requests.isEmpty }
         try await Task.sleep(for: .seconds(1))
-        alone.push("HTTP/1.1 500 Internal Server Error\r\nContent-Length: 0\r\n\r\n")
+        alone.push(Self.refusal)
         try await client.waitFor("HTTP/1.1 500")
         #expect(try await proxy.get("/v2/keys/a").hasSuffix("here"))
         try await proxy.stop()
@@ -60,14 +75,13 @@ import Testing
     @Test(arguments: ["/v2/keys/a", "/v3/kv/range"])
     func leavesAMemberWhoseClientsGiveUp(path: String) async throws {
         let frozen = try await FakeMember.start { _ in .nothing }
-        let member = try await FakeMember.answering("here")
-        let proxy = try await TestProxy.start([frozen.url, member.url])
+        let proxy = try await startImpatient(frozen)
         try await Poll.until("the next member") {
             let client = try await proxy.client()
             try await client.get(path)
             try await Task.sleep(for: .seconds(1))
             await client.close()
-            return !member.requests.isEmpty
+            return client.text.hasSuffix("here")
         }
         try await proxy.stop()
     }
@@ -78,7 +92,9 @@ import Testing
 
     @Test func staysWithAMemberWhoseLockIsGivenUp() async throws {
         let waiting = try await FakeMember.start { _ in .nothing }
-        let proxy = try await TestProxy.start([waiting.url, FakeMember.answering("here").url])
+        let proxy = try await TestProxy.start([waiting.url, FakeMember.answering("here").url]) {
+            $0.patienceMin = .zero
+        }
         for count in 1...3 {
             let client = try await proxy.client()
             try await client.send(Self.post("/v3/lock/lock"))

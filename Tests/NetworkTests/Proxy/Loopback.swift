@@ -253,6 +253,8 @@ final class TestProxy: Sendable {
         configuration.dialTimeout = .seconds(30 * Patience.factor)
         // A failed endpoint must not return while a slow test still looks at the list.
         configuration.failureWait = .seconds(3600)
+        // A stall of the test must not count against a member.
+        configuration.patienceMin = .seconds(3600)
         change(&configuration)
         let loop = MultiThreadedEventLoopGroup.singleton.next()
         let server = try await loop.submit { [configuration] in
