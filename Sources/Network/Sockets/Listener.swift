@@ -84,7 +84,9 @@ package struct Listener: Sendable {
         }
     }
 
-    private static let backlog: Int32 = 1024
+    /// The kernel lowers this to `net.core.somaxconn`. A connection that finds the queue full is
+    /// tried again after a second, which is all of a proxy's dial timeout.
+    private static let backlog: Int32 = 65_535
 
     /// A connection that cannot be accepted stays ready, and would keep the event loop busy.
     private static func acceptBackoff(of url: EndpointURL) -> AcceptBackoffHandler {

@@ -1,5 +1,6 @@
 import Addresses
 import Cluster
+import Foundation
 import NIOCore
 import NIOPosix
 import RaftModel
@@ -54,6 +55,20 @@ private final class ActiveCounter: ChannelInboundHandler {
         await connection.close()
         // The port is free again at once.
         try await bind("http://\(host):\(listener.url.port)").close().get()
+    }
+
+    private static let queuedMax =
+        (try? String(contentsOfFile: "/proc/sys/net/core/somaxconn", encoding: .utf8))
+        .flatMap { Int($0.prefix(while: \.isNumber)) } ?? 0
+
+    @Test(.enabled(if: queuedMax >= 1100, "net.core.somaxconn is small"))
+    func queuesABurstOfConnections() async throws {
+        let listener = try await Listener.bind(
+            EndpointURL("http://127.0.0.1:0"), on: group, isAccepting: false
+        ) { _ in }.get()
+        // A closed connection stays in the queue.
+        for _ in 0..<1100 { try await RawConnection.open(listener.url).close() }
+        try await listener.close().get()
     }
 
     /// SwiftNIO closes the server channel in the same way after an error of `accept`.
