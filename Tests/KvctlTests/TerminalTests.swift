@@ -89,6 +89,14 @@ import Testing
                 == "set /app/color green\nuser add root\nget /app/color -u root\n")
     }
 
+    @Test func theShellShowsNoTypedPasswordToOtherProcesses() throws {
+        let look = "cat /proc/[0-9]*/cmdline >seen; env >>seen"
+        try kvctl.write(
+            "lock -u root:typed-in-the-shell /l -- sh -c '\(look)'\nexit\n", to: "typed")
+        _ = try kvctl.run("script -qec 'kvctl -e \(kvctl.endpoints)' /dev/null <typed")
+        try kvctl.expect("grep -ac ^PATH= seen; grep -ac in-the-shell seen; true", "1\n0\n")
+    }
+
     @Test(arguments: [
         ("ls --user=a:secret", "ls --user=a"), ("user passwd a secret", "user passwd a"),
         (

@@ -30,7 +30,7 @@ package enum KvctlCommands {
             } else if Etcdctl3Tool.etcdutl.isSelected(byProgram: program) {
                 await Etcdctl3App(words, as: .etcdutl).run()
             } else {
-                await runKvctl(words)
+                await runKvctl(ShellCommand.takeWords(arguments: words) ?? words)
             }
         Console.finish()
         exit(code)

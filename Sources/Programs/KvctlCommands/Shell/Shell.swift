@@ -1,12 +1,11 @@
 import ArgumentParser
-import Foundation
 import KVClient
 
 /// The interactive shell that `kvctl` starts on a terminal if no command is given.
 struct Shell {
     /// The options of the shell's own command line, which apply to each command.
     private var connection: ConnectionOptions
-    /// `USER:PASSWORD`. Commands get it in a variable, because others can read a command line.
+    /// `USER:PASSWORD`.
     private let user: String?
 
     private static let commands = (Kvctl.commandNames + ["api", "exit"]).sorted()
@@ -44,12 +43,7 @@ struct Shell {
                 }
                 continue
             }
-            // Each command runs in its own process, so that an interrupt does not end the shell.
-            guard let program = Bundle.main.executablePath,
-                let child = try? ChildProcess.start(
-                    [program] + withOptions(words),
-                    adding: user.map { [("ETCDCTL_USERNAME", $0)] } ?? [])
-            else { return 1 }
+            guard let child = ShellCommand.start(withOptions(words), user: user) else { return 1 }
             InterruptPause.during { _ = child.wait() }
         }
         return 0
