@@ -140,14 +140,13 @@ extension PeerLink {
 
     func probe() {
         let url = urls.current
-        let sentAt = WallClock.unixNanoseconds
         let isKvd = features?.isEmpty == false
         let path = isKvd ? "/raft/probing?status" : "/raft/probing"
         transport.client.get(path, from: url, timeout: configuration.timing.silenceMax)
             .assumeIsolated().whenComplete { [weak self] result in
                 guard let self, !isStopped else { return }
                 switch result {
-                case .success(let answer): probed(answer, sentAt: sentAt)
+                case .success(let answer): probed(answer)
                 case .failure(let error): lostProbe("\(error)")
                 }
             }
@@ -163,12 +162,13 @@ extension PeerLink {
             }
     }
 
-    private func probed(_ answer: HTTPCall.Response, sentAt: Int64) {
+    private func probed(_ answer: HTTPCall.Response) {
         guard answer.status == 200, let json = try? JSONValue(parsingFirstOf: answer.body),
             json["OK"] == .bool(true), let text = try? json.string("Now"),
             let now = CivilTime.unixNanoseconds(rfc3339: text)
         else { return lostProbe("its answer to a probe has status \(answer.status)") }
-        let halfway = sentAt + Int64(answer.roundTrip / .nanoseconds(2))
+        // The round trip begins after the dial, which can take seconds.
+        let halfway = WallClock.unixNanoseconds - Int64(answer.roundTrip / .nanoseconds(2))
         let status = Array(answer.body.drop { $0 != UInt8(ascii: "\n") })
         let isValid = (try? JSONValue(parsing: status)) != nil
         statistics.status = isValid ? PeerStatus(json: status) : nil

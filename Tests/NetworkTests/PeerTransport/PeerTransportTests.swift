@@ -597,9 +597,10 @@ import Testing
             }
             let health = try #require(try await nodes[0].statistics(of: nodes[1].id)?.health)
             #expect(health.isHealthy && health.lossCount == 0)
-            // The probe may have been answered at any time of its round trip.
-            let difference = health.clockDifference.map { $0 / .milliseconds(1) } ?? .infinity
-            #expect(abs(difference) < 1000 + health.longest)
+            try await eventually("equal clocks") {
+                let health = try await nodes[0].statistics(of: nodes[1].id)?.health
+                return health?.clockDifference.map { abs($0 / .seconds(1)) < 1 } == true
+            }
             try await nodes[1].stop()
             try await eventually("losses") {
                 try await nodes[0].statistics(of: nodes[1].id)?.health.isHealthy == false
