@@ -256,4 +256,26 @@ struct RepairFromEtcdTests {
         let page = try HTTPConnection(port: cluster.setups[2].clientPort).request("GET", "/metrics")
         #expect(page.text.contains("kvd_raft_all_members_are_kvd 0"))
     }
+
+    @Test func aLearnerThatIsBehindMakesNoQuorum() throws {
+        cluster.flags.removeLast()
+        try cluster.found(count: 3)
+        try cluster.add(3, asLearner: true, through: 0)
+        try cluster.start(3, asKvd: false)
+        try cluster.requireEqualHashes()
+        try cluster.makeLeader(0)
+        for n in 2...3 { cluster.stop(n) }
+        try cluster.put("k", on: 0)
+        for n in 0...1 { cluster.processes[n]?.stop(SIGTERM) }
+        cluster.stop(1)
+        for n in 2...3 {
+            try cluster.start(n, asKvd: false)
+            try waitUntil("its peer port") {
+                (try? HTTPConnection(port: cluster.setups[n].peerPort).request("GET", "/version"))
+                    != nil
+            }
+        }
+        try cluster.start(0, asKvd: true)
+        #expect(try cluster.keys(on: 0) == ["k", "mark"])
+    }
 }

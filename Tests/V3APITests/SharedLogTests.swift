@@ -39,6 +39,28 @@ struct SharedLogTests {
         }
     }
 
+    /// The test calls the peer port as an etcd does, because older etcds forward no token.
+    @Test func aPromotionRefusesRootsJWTOfAnOldPassword() throws {
+        try cluster.useWebTokens()
+        try cluster.found(count: 2)
+        try cluster.restart(1, after: SIGTERM, asKvd: true)
+        try cluster.enableAuth(on: 0)
+        try cluster.makeLeader(1)
+        func expect(_ words: String, with token: String) throws {
+            try cluster.wait(words) {
+                try HTTPConnection(port: cluster.setups[1].peerPort).request(
+                    "POST", "/members/promote/1", form: "", headers: "Authorization: \(token)\r\n"
+                ).text.contains(words)
+            }
+        }
+        let old = try cluster.token(of: "root", on: 1)
+        try expect("ID not found", with: old)
+        // The cluster's own calls log in with this password.
+        try cluster.call("auth/user/changepw", ["name": "root", "password": "pw"], on: 1)
+        try expect("revision of auth store is old", with: old)
+        try expect("ID not found", with: cluster.token(of: "root", on: 1))
+    }
+
     @Test func aKvdJoinsAsLearnerLeadsAndTakesAnEtcdIn() throws {
         try cluster.found(count: 1)
         for number in 0..<20 { try cluster.put("k\(number % 7)", on: 0) }

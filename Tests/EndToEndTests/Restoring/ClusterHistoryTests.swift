@@ -311,6 +311,30 @@ import Testing
         try cluster.startAndWait(2)
         #expect(try cluster.historyName(of: 2) == name)
     }
+
+    @Test(.long) func aFencedLogNeedsItsDataDir() throws {
+        let (files, fast) = (FileManager.default, cluster.folder.path("fast"))
+        let (flags, binding) = (["--wal-dir", fast], "\(fast)/.needs-member")
+        cluster.killNine(2)
+        try put("later")
+        _ = try keys(of: 1)
+        for n in 0..<2 { cluster.members[n]?.stop(SIGTERM) }
+        killAll()
+        try files.moveItem(atPath: "\(cluster.setups[0].dataDirectory)/member/wal", toPath: fast)
+        try cluster.startAndWait(2, adding: ["--force-new-cluster"])
+        try cluster.start(0, adding: flags)
+        try waitUntil("the saved fence") { files.fileExists(atPath: fence(of: 0)) }
+        killAll()
+        try #require(files.fileExists(atPath: binding))
+        // An earlier version left a fence without this file.
+        try files.removeItem(atPath: binding)
+        try cluster.start(0, adding: flags)
+        try waitUntil("the binding") { files.fileExists(atPath: binding) }
+        cluster.killNine(0)
+        try wipe(0)
+        try cluster.start(0, adding: flags)
+        try cluster.members[0]?.waitForLog("is unsafe without it")
+    }
 }
 
 extension KvdCluster {
