@@ -197,10 +197,14 @@ import Testing
             "--from \(kvctl.endpoints) -e \(Self.url(target)) --hidden /service/_h")
         defer { mirror.stop() }
         let paths = ["/v2/keys/service/address", "/v2/keys/service/_h/k"]
-        _ = try source.client(0).request("PUT", "/v2/keys/service", form: "dir=true&ttl=4")
-        for path in paths { _ = try source.client(0).request("PUT", path, form: "value=1") }
         try expectReturn(of: "/service", mirror, renewal: renewal) {
-            try paths.allSatisfy { try target.client(0).request("GET", $0).status == 200 }
+            // A stall can let the directory expire on the source, too.
+            let client = try source.client(0)
+            for path in paths where try client.request("GET", path).status == 404 {
+                _ = try client.request("PUT", "/v2/keys/service", form: "dir=true&ttl=4")
+                _ = try client.request("PUT", path, form: "value=1")
+            }
+            return try paths.allSatisfy { try target.client(0).request("GET", $0).status == 200 }
         } meanwhile: {
             guard isMadeAgain else { return }
             _ = try target.client(0).request("PUT", "/v2/keys/service/port", form: "value=1")
@@ -227,8 +231,12 @@ import Testing
         let target = try Self.etcd3()
         let mirror = try follow("--to \(Self.url(target))")
         defer { mirror.stop() }
-        _ = try source.client(0).request("PUT", "/v2/keys/session", form: "value=1&ttl=4")
-        try expectReturn(of: "/session", mirror) { try isInEtcd3("/session", target) }
+        try expectReturn(of: "/session", mirror) {
+            // A stall can let the key expire on the source, too.
+            let form = "value=1&ttl=4&prevExist=false"
+            _ = try source.client(0).request("PUT", "/v2/keys/session", form: form)
+            return try isInEtcd3("/session", target)
+        }
     }
 
     @Test(.enabled(if: ExternalPrograms.etcd != nil, "no etcd on PATH"))

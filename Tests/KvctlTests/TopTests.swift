@@ -53,7 +53,11 @@ import Testing
         try Invocation(["truncate", "-s", "\(size)", log]).output()
         let cluster = try KvdCluster(size: 1, extra: ["--audit-log", log]).started()
         let member = try #require(cluster.members[0])
-        try Invocation(["prlimit", "--pid", "\(member.processID)", "--fsize=\(size + 10)"]).output()
+        let used = try waitFor("the line of the first write") {
+            (try FileManager.default.attributesOfItem(atPath: log)[.size] as? Int)
+                .flatMap { $0 > size ? $0 : nil }
+        }
+        try Invocation(["prlimit", "--pid", "\(member.processID)", "--fsize=\(used + 10)"]).output()
         _ = try cluster.client(0).request("PUT", "/v2/keys/a", form: "value=1")
         try member.waitForLog("File too large")
         try FileManager.default.moveItem(atPath: log, toPath: log + ".1")

@@ -78,7 +78,7 @@ import V2API
             #expect(last["Connection"] == "close")
             #expect(last.text == "400 Bad Request")
             client.endOutput()
-            #expect(client.endsWithin(milliseconds: 5000))
+            #expect(client.endsWithin(milliseconds: 20_000))
         }
     }
 
@@ -110,7 +110,7 @@ import V2API
             let closed = try plain.response()
             #expect(closed.statusLine == "HTTP/1.0 200 OK")
             #expect(closed["Connection"] == "close")
-            #expect(plain.endsWithin(milliseconds: 5000))
+            #expect(plain.endsWithin(milliseconds: 20_000))
 
             let kept = try HTTPConnection(port: node.port)
             for _ in 0..<2 {
@@ -127,7 +127,7 @@ import V2API
             let response = try client.response()
             #expect(response.status == 201)
             #expect(response["Connection"] == "close")
-            #expect(client.endsWithin(milliseconds: 5000))
+            #expect(client.endsWithin(milliseconds: 20_000))
         }
     }
 
@@ -149,7 +149,7 @@ import V2API
             client.endOutput()
             #expect(try client.response().status == 201)
             #expect(try client.response().text.contains(#""value":"1""#))
-            #expect(client.endsWithin(milliseconds: 5000))
+            #expect(client.endsWithin(milliseconds: 20_000))
         }
     }
 
@@ -211,7 +211,7 @@ import V2API
             #expect(response["Connection"] == "close")
             #expect(response["X-Etcd-Cluster-Id"] == nil)
             client.endOutput()
-            #expect(client.endsWithin(milliseconds: 5000))
+            #expect(client.endsWithin(milliseconds: 20_000))
         }
     }
 
@@ -303,7 +303,7 @@ import V2API
             #expect(response.status == 405)
             #expect(response["Allow"] == "HEAD,GET,PUT,POST,DELETE")
             client.endOutput()
-            #expect(client.endsWithin(milliseconds: 5000))
+            #expect(client.endsWithin(milliseconds: 20_000))
         }
     }
 

@@ -234,8 +234,8 @@ import V2Store
         } _: {
             node in
             let client = try HTTPConnection(port: node.port)
-            let value = String(repeating: "v", count: 4 << 20)
-            #expect(try client.request("PUT", "/v2/keys/big", form: "value=" + value).status == 201)
+            let form = "noValueOnSuccess=true&value=" + String(repeating: "v", count: 4 << 20)
+            #expect(try client.request("PUT", "/v2/keys/big", form: form).status == 201)
             try client.send(
                 String(repeating: "GET /v2/keys/big HTTP/1.1\r\nHost: h\r\n\r\n", count: 40))
             try waitUntil("the connection is cut") {

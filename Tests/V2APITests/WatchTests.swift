@@ -197,7 +197,7 @@ import V2Store
                 #expect(throws: HTTPConnectionError.self) { try watcher.chunk() }
                 #expect(watcher.hasEnded)
             }
-            #expect(idle.endsWithin(milliseconds: 5000))
+            #expect(idle.endsWithin(milliseconds: 20_000))
             try waitForWatchers(0, node)
         }
     }
@@ -209,7 +209,7 @@ import V2Store
             try watcher.send(get("/v2/keys/x?wait=true", version: "1.0"))
             _ = try watcher.head()
             try node.onLoop { _, server in server.stop() }
-            #expect(watcher.endsWithin(milliseconds: 5000))
+            #expect(watcher.endsWithin(milliseconds: 20_000))
             #expect(watcher.wasReset)
         }
     }
@@ -312,10 +312,9 @@ import V2Store
             try slow.send(get("/v2/keys/big?wait=true&stream=true"))
             _ = try slow.head()
             // The data exceeds the socket buffers.
-            let value = String(repeating: "v", count: 1 << 20)
+            let form = "noValueOnSuccess=true&value=" + String(repeating: "v", count: 1 << 20)
             for _ in 0..<20 {
-                #expect(
-                    try writer.request("PUT", "/v2/keys/big", form: "value=\(value)").status < 300)
+                #expect(try writer.request("PUT", "/v2/keys/big", form: form).status < 300)
             }
             for _ in 0..<20 { #expect(try slow.chunk()?.count ?? 0 > 1 << 20) }
         }

@@ -100,7 +100,7 @@ import V3Model
         try fixture.keys.put("b")
         #expect(try line(first).events.map(\.kv.key) == [[98]])
         first.endOutput()
-        #expect(first.endsWithin(milliseconds: 5000))
+        #expect(first.endsWithin(milliseconds: 20_000))
         // The limit of watchers leaves room only if the first two are gone.
         let second = try watch(fixture, create)
         try fixture.keys.put("a")

@@ -90,10 +90,14 @@ import Testing
         let limit = 64 << 20
         let proxy = try startProxy([
             "--proxy", "on", "--initial-cluster", peers, "--max-memory-bytes", "\(limit)",
+            "--proxy-dial-timeout", "30000",
         ])
         let form = "value=" + String(repeating: "v", count: 900_000)
-        try #require(
-            try HTTPConnection(port: port).request("PUT", "/v2/keys/a", form: form).status == 201)
+        try waitUntil("the write") {
+            try HTTPConnection(port: port).request(
+                "PUT", "/v2/keys/a?noValueOnSuccess=true", form: form
+            ).status < 300
+        }
         let watchers = try (0..<300).map { _ in
             let client = try HTTPConnection(port: port)
             try #require(try client.request("GET", "/v2/keys/a").status == 200)

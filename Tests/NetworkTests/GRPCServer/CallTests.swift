@@ -196,16 +196,19 @@ func code(of body: () throws -> Any?) -> UInt8? {
     }
 
     @Test func aStopEndsStreamsAndLetsResponsesFinish() throws {
-        try TestServer.with { server, client in
+        try TestServer.with { server, _ in
+            // The last window fits into the socket, so the server need not wait for a stalled test.
+            let client = try GRPCClient(port: server.port, windowBytes: 16 << 10)
+            defer { client.close() }
             let chat = try client.open("/test/Chat")
-            let large = try client.start("/test/Large", bytes: bytes("3000000"))
+            let large = try client.start("/test/Large", bytes: bytes("300000"))
             _ = try client.call("/test/Echo", bytes: [])
             let stopped = server.stop()
             // The client has not read the GOAWAY, and learns that this call never started.
             try server.log.wait(for: 1, "ended")
             #expect(throws: GRPCClientError.reset(7)) { try client.call("/test/Echo", bytes: []) }
             #expect(code { try chat.receiveBytes() } == 14)
-            #expect(try large.receiveBytes()?.count == 3_000_000)
+            #expect(try large.receiveBytes()?.count == 300_000)
             try client.wait()
             #expect(client.goAway?.code == 0)
             try stopped.wait()

@@ -1,5 +1,6 @@
 import GRPCServer
 import ProcessSupport
+import TestSupport
 import Testing
 import V3Model
 
@@ -103,15 +104,25 @@ import V3Model
         }
     }
 
-    @Test func aClientThatAnswersNoPingIsClosed() throws {
+    @Test func aClientThatAnswersPingsStays() throws {
         try TestServer.with {
-            ($0.keepaliveInterval, $0.keepaliveTimeout) = (.milliseconds(1), .milliseconds(500))
+            ($0.keepaliveInterval, $0.keepaliveTimeout) = (.milliseconds(1), .seconds(3600))
         } body: { server, client in
             let chat = try client.open("/test/Chat")
-            try client.wait { client.pingsCount == 2 }
+            try client.wait { client.pingsCount >= 2 }
             #expect(server.log["ended"] == 0)
-            try server.log.wait(for: 1, "ended")
-            #expect(throws: GRPCClientError.closed) { try chat.receiveBytes() }
+            withExtendedLifetime(chat) {}
+        }
+    }
+
+    @Test func aClientThatAnswersNoPingIsClosed() throws {
+        try TestServer.with {
+            ($0.keepaliveInterval, $0.keepaliveTimeout) = (.milliseconds(1), .milliseconds(1))
+        } body: { server, _ in
+            let mute = try HTTPConnection(port: server.port)
+            let emptySettings: [UInt8] = [0, 0, 0, 4, 0, 0, 0, 0, 0]
+            try mute.send(GRPCService.preface + emptySettings)
+            #expect(mute.endsWithin(milliseconds: 20_000 * Patience.factor))
         }
     }
 

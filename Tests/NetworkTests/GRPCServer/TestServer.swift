@@ -38,8 +38,10 @@ final class TestServer: Sendable {
     private init(_ settings: GRPCSettings) throws {
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let (clientPort, setup) = try eventLoop.submit { [log] in
+            var limits = ConnectionLimits()
+            limits.stopTimeout = .seconds(60 * Patience.factor)
             let port = ClientPort(
-                engine: Self.makeEngine(), eventLoop: eventLoop, limits: ConnectionLimits(),
+                engine: Self.makeEngine(), eventLoop: eventLoop, limits: limits,
                 wake: {})
             port.add(TestProtocol(settings: settings, log: log))
             return (NIOLoopBound(port, eventLoop: eventLoop), port.connectionSetup())

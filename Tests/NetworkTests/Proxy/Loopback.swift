@@ -251,6 +251,7 @@ final class TestProxy: Sendable {
         var configuration = ProxyConfiguration(seeds: [peer.url])
         // On a busy machine, a second can pass before the loop sees a dial's result.
         configuration.dialTimeout = .seconds(30 * Patience.factor)
+        configuration.writeTimeout = .seconds(60 * Patience.factor)
         // A failed endpoint must not return while a slow test still looks at the list.
         configuration.failureWait = .seconds(3600)
         // A stall of the test must not count against a member.
