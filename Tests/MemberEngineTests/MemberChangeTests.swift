@@ -72,6 +72,19 @@ import Testing
         #expect(cluster[leader].membership.ids == cluster.ids)
     }
 
+    @Test(arguments: [false, true]) func learnersKeepTheirOnlyVoter(isForced: Bool) throws {
+        let (cluster, leader) = try started(size: 1, isStrict: isForced)
+        let learner = propose(addition(90, "http://new:1"), on: leader, cluster)
+        try #require(cluster.tick(until: { cluster.effect(learner, on: leader) != nil }))
+        let (removal, ticket) = (
+            ConfChange(kind: .remove, member: cluster.ids[0]), cluster.nextTicket()
+        )
+        cluster[leader].propose(removal, isForced: isForced, ticket: ticket)
+        cluster.tick()
+        #expect(cluster.fault(ticket, on: leader) == .tooFewStarted)
+        #expect(cluster[leader].membership.ids == cluster.ids)
+    }
+
     /// Each removal alone leaves a quorum.
     @Test(arguments: [false, true]) func queuedRemovalsKeepAQuorum(onLeader: Bool) throws {
         let (cluster, leader) = try started(size: 5, isStrict: true)

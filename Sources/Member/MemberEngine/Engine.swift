@@ -426,7 +426,11 @@ extension Engine {
         } catch {
             return answer(ticket, change.kind, .failure(.membership(error)))
         }
-        let isGuarded = configuration.refusesUnsafeReconfiguration && !isForced
+        // Learners that lose their only voter never get a leader.
+        let strandsLearners =
+            change.kind == .remove && membership.ids == [change.member]
+            && membership.listed.count > 1
+        let isGuarded = (configuration.refusesUnsafeReconfiguration && !isForced) || strandsLearners
         if isGuarded, let error = quorumError(after: change) {
             return answer(ticket, change.kind, .failure(error))
         }
