@@ -2,6 +2,7 @@ import Cluster
 import V2Store
 import RaftModel
 import StateMachine
+import Storage
 import StorageIO
 import Testing
 
@@ -345,6 +346,25 @@ import Testing
         let again = cluster.put("/x", "z", on: leader)
         try #require(cluster.tick(until: { cluster.answer(again, on: leader) != nil }))
         #expect(cluster.answer(again, on: leader)?.isApplied == true)
+    }
+
+    @Test func onlyTransfersWithoutProgressGiveUpAFile() throws {
+        let (cluster, leader) = try started(size: 1)
+        fill(cluster, on: leader, 0..<200)
+        let directory = SnapshotDirectory(
+            "/data/member/snap", storage: cluster.members[leader].storage)
+        let file = try OpenSnapshot(try #require(try directory.list().first), in: directory)
+        var offer = SnapshotOffer(file: file, failures: 0)
+        func interrupt(at offset: Int) throws {
+            offer = SnapshotOffer(file: file, failures: offer.failures)
+            var byte: [UInt8] = [0]
+            _ = try byte.withUnsafeMutableBytes { try file.read(into: $0, at: offset) }
+            offer.fail(now: 0)
+        }
+        for offset in 0..<20 { try interrupt(at: offset) }
+        #expect(offer.isWorthRepeating)
+        for _ in 0..<7 { try interrupt(at: 19) }
+        #expect(!offer.isWorthRepeating)
     }
 }
 

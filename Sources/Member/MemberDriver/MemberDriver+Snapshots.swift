@@ -192,8 +192,7 @@ extension MemberDriver {
             }
         } else {
             holds.end(member)
-            offers[member]?.failedAt = io.clocks.monotonic
-            offers[member]?.failures += 1
+            offers[member]?.fail(now: io.clocks.monotonic)
         }
         engine.reportSnapshot(member, succeeded: succeeded)
         needsTurn()
@@ -344,8 +343,19 @@ extension MemberDriver {
 struct SnapshotOffer<Disk: FileStorage> {
     var file: OpenSnapshot<Disk>
     /// The monotonic time of the interruption, or nil while the file is being sent.
-    var failedAt: Int64?
-    var failures = 0
+    private(set) var failedAt: Int64?
+    private(set) var failures: Int
+    private let reachedBefore: Int
+
+    init(file: OpenSnapshot<Disk>, failures: Int) {
+        (self.file, self.failures, reachedBefore) = (file, failures, file.reachedBytes)
+    }
+
+    /// A transfer that got further than all before it begins the count again, so that a follower
+    /// on a bad link keeps what it has received.
+    mutating func fail(now: Int64) {
+        (failedAt, failures) = (now, file.reachedBytes > reachedBefore ? 1 : failures + 1)
+    }
 
     /// The file can be damaged, so the newest snapshot takes its place after some failures.
     var isWorthRepeating: Bool { failures < 8 }

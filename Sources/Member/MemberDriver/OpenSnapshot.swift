@@ -1,6 +1,7 @@
 package import RaftModel
 package import Storage
 package import StorageIO
+import Synchronization
 
 /// A snapshot file that is being sent. It stays readable even if it is purged meanwhile.
 package final class OpenSnapshot<Disk: FileStorage>: Sendable {
@@ -10,6 +11,10 @@ package final class OpenSnapshot<Disk: FileStorage>: Sendable {
     /// Equal only for files with identical bytes.
     package let identity: String
     private let file: Disk.File
+    private let farthest = Mutex(0)
+
+    /// The end of the farthest read.
+    var reachedBytes: Int { farthest.withLock { $0 } }
 
     package init(
         _ name: SnapshotName, in directory: SnapshotDirectory<Disk>
@@ -23,6 +28,8 @@ package final class OpenSnapshot<Disk: FileStorage>: Sendable {
     }
 
     package func read(into memory: UnsafeMutableRawBufferPointer, at offset: Int) throws -> Int {
-        try file.read(into: memory, at: offset)
+        let count = try file.read(into: memory, at: offset)
+        farthest.withLock { $0 = max($0, offset + count) }
+        return count
     }
 }
