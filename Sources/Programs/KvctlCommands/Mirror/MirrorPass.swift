@@ -1,5 +1,4 @@
 import KVClient
-import Synchronization
 
 /// One copy and the changes after it, in the source's API.
 ///
@@ -34,16 +33,3 @@ protocol MirrorPass: Sendable {
 }
 
 enum MirrorPurpose { case comparison, copy, following }
-
-/// The target's keys that come from the source. They go with the source's, also without `--prune`.
-final class MirroredKeys: Sendable {
-    private let keys = Mutex<Set<ByteString>>([])
-
-    func contains(_ key: ByteString) -> Bool { keys.withLock { $0.contains(key) } }
-
-    /// A key is recorded before its write, and forgotten after its removal, because either can
-    /// fail.
-    func record(_ key: ByteString, exists: Bool) {
-        keys.withLock { if exists { $0.insert(key) } else { $0.remove(key) } }
-    }
-}

@@ -193,7 +193,9 @@ final class TreePass: MirrorPass {
             try await writer.write(batch)
             for case (let key, .remove(let isDirectory)) in batch.changes {
                 mirrored.record(key, exists: false)
-                if isDirectory { emptied.recordRemoval(of: key) }
+                guard isDirectory else { continue }
+                mirrored.forget(below: key)
+                emptied.recordRemoval(of: key)
             }
             for key in sessions.drainExpired() { try await copyAgain(key) }
         }
