@@ -333,12 +333,17 @@ import Testing
         let flags = MemberSetup.fastTiming + ["--enable-v2=\(servesV2)"]
         let (two, kvctl) = try KvctlSession.started(size: 2, extra: flags)
         let urls = two.setups.map(\.clientURL).joined(separator: ",")
-        #expect(
-            try !kvctl.run("kvctl backup b -e \(urls)").errors.contains("may lack recent writes"))
-        two.killNine(1)
-        try waitUntil("the note") {
-            let result = try kvctl.run("kvctl backup b -e \(urls)")
-            return result.status == 0 && result.errors.contains("may lack recent writes")
+        func waitForBackups(withNote: Bool) throws {
+            for endpoints in [urls, two.setups[0].clientURL] {
+                try waitUntil("a backup from \(endpoints), with the note: \(withNote)") {
+                    let result = try kvctl.run("kvctl backup b -e \(endpoints)")
+                    return result.status == 0
+                        && result.errors.contains("may lack recent writes") == withNote
+                }
+            }
         }
+        try waitForBackups(withNote: false)
+        two.killNine(1)
+        try waitForBackups(withNote: true)
     }
 }

@@ -20,6 +20,8 @@ package struct BackupFacts: Equatable, Sendable {
     package var index: UInt64
     package var storeIndex: UInt64
     package var contentHash: UInt64
+    /// Without a leader, the state can be old.
+    package var hasLeader = true
 
     package init(term: UInt64, index: UInt64, storeIndex: UInt64, contentHash: UInt64) {
         (self.term, self.index) = (term, index)

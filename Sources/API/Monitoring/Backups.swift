@@ -9,6 +9,7 @@ internal import Synchronization
 ///     X-Raft-Index: 5
 ///     X-Raft-Term: 2
 ///     X-Kvd-Content-Hash: 09c3e5f0a1b2c3d4
+///     X-Kvd-No-Leader: true                  (only then)
 ///     Content-Disposition: attachment; filename="0000000000000002-0000000000000005.ksnap"
 ///     Transfer-Encoding: chunked
 ///
@@ -26,6 +27,7 @@ package struct Backup: Sendable {
         let name = "\(Self.fullHex(facts.term))-\(Self.fullHex(facts.index)).ksnap"
         return "X-Kvd-Content-Hash: \(Self.fullHex(facts.contentHash))\r\n"
             + "Content-Disposition: attachment; filename=\"\(name)\"\r\n"
+            + (facts.hasLeader ? "" : "X-Kvd-No-Leader: true\r\n")
     }
 
     private static func fullHex(_ number: UInt64) -> String {

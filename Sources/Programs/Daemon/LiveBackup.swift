@@ -3,6 +3,7 @@ import Monitoring
 import MemberEngine
 import Logging
 import Platform
+import RaftModel
 import StateMachine
 import StateRecovery
 import Storage
@@ -21,7 +22,7 @@ final class LiveBackups: BackupProvider {
         let header = SnapshotHeader(
             image, member: engine.memberID, cluster: engine.clusterID,
             createdAt: WallClock.unixNanoseconds)
-        return LiveBackup(image, header)
+        return LiveBackup(image, header, hasLeader: engine.leadership.leader != .none)
     }
 }
 
@@ -30,10 +31,12 @@ private final class LiveBackup: BackupStream, @unchecked Sendable {
     let facts: BackupFacts
     private var stream: SnapshotStream
 
-    init(_ image: StateImage, _ header: SnapshotHeader) {
-        facts = BackupFacts(
+    init(_ image: StateImage, _ header: SnapshotHeader, hasLeader: Bool) {
+        var facts = BackupFacts(
             term: image.term, index: image.index, storeIndex: image.storeIndex,
             contentHash: image.contentHash)
+        facts.hasLeader = hasLeader
+        self.facts = facts
         stream = SnapshotStream(image, header, pieceBytes: 128 << 10)
     }
 

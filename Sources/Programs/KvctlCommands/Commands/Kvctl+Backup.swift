@@ -46,15 +46,18 @@ extension Kvctl {
         /// Prefers members that reach a quorum. One that is cut off has old keys.
         private static func download(from client: KVClient) async throws -> HTTPStream {
             let path = "/v2/admin/backup"
-            guard client.endpoints.count > 1 else { return try await client.download(path) }
-            for endpoint in client.endpoints where await hasQuorum(endpoint, client) {
+            // A single endpoint gets one request, which is all that a gateway may expect.
+            let candidates = client.endpoints.count > 1 ? client.endpoints : []
+            for endpoint in candidates where await hasQuorum(endpoint, client) {
                 do throws(KVClientError) {
                     return try await client.download(path, from: endpoint)
                 } catch { guard case .unreachable = error else { throw error } }
             }
             let stream = try await client.download(path)
-            Console.note(
-                "kvctl: no member with a quorum gave the backup, so it may lack recent writes")
+            if !candidates.isEmpty || stream.headers["X-Kvd-No-Leader"] != nil {
+                Console.note(
+                    "kvctl: no member with a quorum gave the backup, so it may lack recent writes")
+            }
             return stream
         }
 
