@@ -56,6 +56,15 @@ import Testing
         #expect(member.log.contains(words), "\(member.log)")
     }
 
+    /// The tools predict the refusal.
+    private func expectRefusalByAll(_ words: String) throws {
+        let dump = ProcessSupport.executable("kvd-dump").path
+        for check in ["stat", "verify"] {
+            try shell("\(dump) \(check) m1.etcd >report && exit 1; grep -qF '\(words)' report")
+        }
+        try expectRefusal(words)
+    }
+
     // MARK: An earlier copy
 
     /// The copier reads the log first, and the mark some writes later.
@@ -153,11 +162,11 @@ import Testing
     // MARK: A restore
 
     /// Leaves a stopped member with keys a and b, and the dir `restored` with the keys a.
-    private func restore(byEtcd: Bool) throws {
+    private func restore(byEtcd: Bool, adding flags: String = "") throws {
         try start("--snapshot-count", "10")
         try put("a", count: 5)
         let peer = "http://127.0.0.1:\(cluster.peerPorts[0])"
-        let member = "--name m1 --initial-cluster m1=\(peer)"
+        let member = "--name m1 --initial-cluster m1=\(peer) \(flags)"
         if byEtcd {
             let snapshot = "ETCDCTL_API=3 \(try #require(ExternalPrograms.etcdctl).path) snapshot"
             try shell(
@@ -191,10 +200,10 @@ import Testing
         #expect(try counts() == ["a": 5, "c": 60])
     }
 
-    /// The old mark is beyond the restored log, and a start drops it.
-    @Test(arguments: hasEtcd ? [false, true] : [false])
-    func restoredFoldersInTheOldDirPassTheChecks(byEtcd: Bool) throws {
-        try restore(byEtcd: byEtcd)
+    /// The old mark is beyond the restored log, or another member's, and a start drops it.
+    @Test(arguments: hasEtcd ? [false, true] : [false], ["", "--initial-cluster-token other"])
+    func restoredFoldersInTheOldDirPassTheChecks(byEtcd: Bool, flags: String) throws {
+        try restore(byEtcd: byEtcd, adding: flags)
         let dump = ProcessSupport.executable("kvd-dump").path
         try shell(
             """
@@ -220,11 +229,14 @@ import Testing
     func halfOfARestoreIsRefused(folder: String, words: String) throws {
         try restore(byEtcd: true)
         try shell("rm -r m1.etcd/member/\(folder); cp -r restored/member/\(folder) m1.etcd/member")
-        if folder == "wal" {
-            let dump = ProcessSupport.executable("kvd-dump").path
-            try shell("for check in stat verify; do \(dump) $check m1.etcd && exit 1; done; true")
-        }
-        try expectRefusal(words)
+        try expectRefusalByAll(words)
+    }
+
+    @Test(.enabled(if: hasEtcd))
+    func aRestoreWithoutItsDatabaseIsRefused() throws {
+        try restore(byEtcd: true)
+        try shell("rm -r m1.etcd; mv restored m1.etcd; rm m1.etcd/member/snap/db")
+        try expectRefusalByAll("snap/db is missing")
     }
 
     @Test func aRestoredSnapshotOfV2IsRefusedAboveTheOldLog() throws {
@@ -242,7 +254,7 @@ import Testing
         try set("unwanted")
         stop()
         try shell("rm -r m1.etcd/member/snap; cp -r restored/member/snap m1.etcd/member")
-        try expectRefusal("is from a restore, but the log")
+        try expectRefusalByAll("is from a restore, but the log")
     }
 
     /// kubeadm puts etcd's dir back after a failed switch, and the switch is tried again.

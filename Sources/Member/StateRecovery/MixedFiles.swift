@@ -46,19 +46,16 @@ package struct MixedFiles<IO: FileStorage> {
         return log.snapshot.format == .etcd && !log.wasStarted
     }
 
-    /// Whether `settle` drops the mark, because the log is from a restore. Changes nothing.
-    package static func dropsMark(walPath: String, snapPath: String, storage: IO) -> Bool {
-        guard let log = try? RestoredLog(walPath, storage: storage, within: .unlimited),
-            !log.hasOtherSegments
-        else { return false }
-        guard log.snapshot.format == .etcd else {
-            let snapshots = SnapshotDirectory(snapPath, storage: storage)
-            return (try? isUnstarted(log.snapshot, in: snapshots, within: .unlimited)) == true
+    /// Returns whether the log is from a restore, so that `settle` drops the mark and the notes.
+    /// Throws if it refuses that restore. Changes nothing.
+    package static func acceptsRestore(
+        in memberPath: String, walPath: String, storage: IO, within memory: MemoryCeiling
+    ) throws(RecoveryError) -> Bool {
+        guard let log = try? RestoredLog(walPath, storage: storage, within: memory) else {
+            return false
         }
-        // A start refuses etcd's log without its database.
-        let database = EtcdDatabaseName.current.path(in: snapPath)
-        return (try? storage.kind(of: database)) == .file
-            && !DatabasePlaceholder.exists(at: database, storage)
+        try log.checkIsWhole(in: memberPath, storage: storage)
+        return try log.replacesMark(in: memberPath, storage: storage, within: memory)
     }
 
     private var storage: IO { directory.storage }
@@ -75,39 +72,11 @@ package struct MixedFiles<IO: FileStorage> {
     // MARK: A restore
 
     private func settleRestore(_ log: RestoredLog) throws(RecoveryError) {
-        let advice = """
-            Remove both \(directory.snapPath) and the log in \(directory.walPath), and copy the \
-            restored snap and wal there again
-            """
-        guard !log.hasOtherSegments else {
-            throw RecoveryError(
-                "etcdserver",
-                "\(directory.walPath) has a restored log beside segments of another log. \(advice)")
-        }
-        // etcd's log alone would give an empty store.
-        let isEtcds = log.snapshot.format == .etcd
-        if isEtcds, !directory.etcdDatabases.contains(.current),
-            !(try names().contains(log.snapshot))
-        {
-            throw RecoveryError(
-                "etcdserver",
-                "the log is from a restore, but \(snapshots.path(of: log.snapshot)) is missing. "
-                    + advice)
-        }
-        let database = EtcdDatabaseName.etcdsPath(in: directory.path)
-        if isEtcds, DatabasePlaceholder.exists(at: database, storage),
-            try appliedIndex() > log.snapshot.index
-        {
-            throw RecoveryError(
-                "etcdserver", "the log is from a restore, but \(database) is not. \(advice)")
-        }
-        let mark = try RecoveryError.disk { () throws(StorageError) in
-            try storage.kind(of: directory.markPath)
-        }
-        guard mark != nil else { return }
-        if !isEtcds, try !Self.isUnstarted(log.snapshot, in: snapshots, within: options.memory) {
-            return
-        }
+        try log.checkIsWhole(in: directory.memberPath, storage: storage)
+        guard
+            try log.replacesMark(
+                in: directory.memberPath, storage: storage, within: options.memory)
+        else { return }
         options.logger.notice(
             "the log is from a restore, so the previous member's metadata is discarded")
         try setAside(
@@ -115,19 +84,7 @@ package struct MixedFiles<IO: FileStorage> {
         // A mark at the snapshot is this restore's own, from a start without a quorum.
         if try appliedIndex() > log.snapshot.index { try dropHistory() }
         try RecoveryError.disk(SharedLogFile(in: directory.memberPath, storage: storage).remove)
-        try dropEarlierRun(hasOwnDatabase: isEtcds)
-    }
-
-    /// A log of --rejoin can have the records of a restore, but the snapshot of a running cluster.
-    private static func isUnstarted(
-        _ name: SnapshotName, in snapshots: SnapshotDirectory<IO>, within memory: MemoryCeiling
-    ) throws(RecoveryError) -> Bool {
-        guard let image = try snapshots.loadIfIntact(name, within: memory)?.image else {
-            return false
-        }
-        let state = MemberState(options: StateOptions())
-        state.restore(image, monotonic: 0)
-        return state.hasOnlyUnstartedMembers
+        try dropEarlierRun(hasOwnDatabase: log.snapshot.format == .etcd)
     }
 
     /// The vote record stays, as a higher term is always safe. The mark is last, because it shows

@@ -33,10 +33,10 @@ extension Recovery {
     /// nil unless the dir has no sign of a copy.
     static func loadIfWhole(_ directory: DataDirectory<IO>, _ options: Options) -> Recovery? {
         Heap.trim()
-        guard let found = try? load(directory, options), found.passedOver.isEmpty,
-            (try? found.log.checkNothingIsMissing(in: directory)) != nil
+        guard let point = try? findStartingPoint(directory, options), point.passedOver.isEmpty,
+            (try? point.verified.log.checkNothingIsMissing(in: directory)) != nil
         else { return nil }
-        return found
+        return try? load(from: point, directory, options)
     }
 
     /// `--rejoin` takes the term and the vote from the vote record. In a copy that record can be

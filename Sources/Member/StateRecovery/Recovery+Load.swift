@@ -10,15 +10,27 @@ extension Recovery {
     static func load(
         _ directory: DataDirectory<IO>, _ options: Options
     ) throws(RecoveryError) -> Recovery {
+        try load(from: findStartingPoint(directory, options), directory, options)
+    }
+
+    /// Sets damaged snapshots aside, and leaves the log unchanged.
+    static func findStartingPoint(
+        _ directory: DataDirectory<IO>, _ options: Options
+    ) throws(RecoveryError) -> StartingPoint<IO> {
         let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
         let names = try RecoveryError.disk { () throws(StorageError) in try snapshots.list() }
-        let point = try StartingPoint<IO>.find(among: names, in: directory, options) {
+        return try StartingPoint<IO>.find(among: names, in: directory, options) {
             name, problem throws(RecoveryError) in
             // The new name is etcd's. No later start reads the file.
             options.logger.error(
                 "snapshot \(name) is damaged and set aside as \(name).broken: \(problem)")
             try RecoveryError.disk { () throws(StorageError) in try snapshots.markBroken(name) }
         }
+    }
+
+    static func load(
+        from point: StartingPoint<IO>, _ directory: DataDirectory<IO>, _ options: Options
+    ) throws(RecoveryError) -> Recovery {
         if point.verified.log.report.writer != .kvd { point.describeEtcd(options.logger) }
         let isVoid = try RecoveryError.disk { () throws(StorageError) in
             try directory.has(.stateIsVoid)
@@ -27,6 +39,7 @@ extension Recovery {
         // A forced cluster notes the revision at which it begins.
         let (replay, isImport) = try point.replay(
             directory, options, appliesAll: isVoid || options.forcesNewCluster)
+        let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
         try RecoveryError.disk { () throws(StorageError) in try snapshots.removeTemporaries() }
         let (wal, log) = try RecoveryError.log { () throws(WALError) in
             try WAL.open(point.verified, in: directory, options: options.wal)

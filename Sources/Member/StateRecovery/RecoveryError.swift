@@ -16,6 +16,8 @@ package struct RecoveryError: Error, CustomStringConvertible {
     private(set) var adviceLength = 0
     /// Whether the data exceed `Recovery.Options.memory`. `MemoryNeed` tells by how much.
     package private(set) var isMemoryShortage = false
+    /// Whether only a part of a restore was copied into the dir.
+    package private(set) var isPartialRestore = false
 
     /// Whether a disk operation failed that could succeed the next time.
     package var mayPass: Bool { !isDamage && storage?.isMissing == false }
@@ -60,11 +62,15 @@ package struct RecoveryError: Error, CustomStringConvertible {
 
     init(restored path: String, besideOldLogOf directory: DataDirectory<some FileStorage>) {
         self.init(
-            "etcdserver",
-            """
-            \(path) is from a restore, but the log in \(directory.walPath) is not. Replace that \
-            log by the restored wal, too
-            """)
+            partialRestore: """
+                \(path) is from a restore, but the log in \(directory.walPath) is not. Replace \
+                that log by the restored wal, too
+                """)
+    }
+
+    init(partialRestore description: String) {
+        self.init("etcdserver", description)
+        isPartialRestore = true
     }
 
     static func log<Result>(

@@ -1,5 +1,6 @@
 import Platform
 import RaftModel
+import StateMachine
 import Storage
 import StorageIO
 
@@ -15,6 +16,7 @@ struct RestoredLog {
     let hasOtherSegments: Bool
     /// Whether a member has started on this very log, and not only on one of an equal restore.
     let wasStarted: Bool
+    private let walPath: String
 
     /// Returns nil for any other log, after its first few records.
     init?(
@@ -46,6 +48,64 @@ struct RestoredLog {
         snapshot = SnapshotName(
             term: named.term, index: named.index, format: hasEntries ? .etcd : .kvd)
         (hasOtherSegments, wasStarted) = (!scan.damage.isEmpty, stateCount > 1)
+        self.walPath = walPath
+    }
+
+    /// Throws unless the rest of the restore is beside this log.
+    func checkIsWhole(in memberPath: String, storage: some FileStorage) throws(RecoveryError) {
+        let snapPath = "\(memberPath)/snap"
+        let problem = try RecoveryError.disk { () throws(StorageError) in
+            try findProblem(snapPath: snapPath, markPath: "\(memberPath)/mark", storage)
+        }
+        guard let problem else { return }
+        throw RecoveryError(
+            partialRestore: """
+                \(problem). Remove both \(snapPath) and the log in \(walPath), and copy the restored \
+                snap and wal there again
+                """)
+    }
+
+    private func findProblem(
+        snapPath: String, markPath: String, _ storage: some FileStorage
+    ) throws(StorageError) -> String? {
+        if hasOtherSegments {
+            return "\(walPath) has a restored log beside segments of another log"
+        }
+        guard snapshot.format == .etcd else { return nil }
+        // Without its database, etcd's restore gives an empty store with auth off.
+        let databases = EtcdDatabaseName.all(in: snapPath, storage)
+        guard !databases.contains(.current) else { return nil }
+        let (file, database) = (
+            "\(snapPath)/\(snapshot)", EtcdDatabaseName.current.path(in: snapPath)
+        )
+        if try storage.kind(of: file) == nil {
+            return "the log is from a restore, but \(file) is missing"
+        }
+        if DatabasePlaceholder.exists(at: database, storage),
+            try CommitMark.look(at: markPath, storage: storage)?.values.commit ?? 0 > snapshot.index
+        {
+            return "the log is from a restore, but \(database) is not"
+        }
+        guard databases.isEmpty, !wasStarted else { return nil }
+        return "the log is from a restore, but \(database) is missing"
+    }
+
+    /// Whether the dir has the mark of an earlier run, which does not hold for this log.
+    func replacesMark(
+        in memberPath: String, storage: some FileStorage, within memory: MemoryCeiling
+    ) throws(RecoveryError) -> Bool {
+        let mark = try RecoveryError.disk { () throws(StorageError) in
+            try storage.kind(of: "\(memberPath)/mark")
+        }
+        guard mark != nil, snapshot.format == .kvd else { return mark != nil }
+        // A log of --rejoin can have the records of a restore, but a running cluster's snapshot.
+        let snapshots = SnapshotDirectory("\(memberPath)/snap", storage: storage)
+        guard let image = try snapshots.loadIfIntact(snapshot, within: memory)?.image else {
+            return false
+        }
+        let state = MemberState(options: StateOptions())
+        state.restore(image, monotonic: 0)
+        return state.hasOnlyUnstartedMembers
     }
 }
 

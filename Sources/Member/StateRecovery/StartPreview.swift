@@ -56,7 +56,9 @@ package struct StartPreview {
                 damaged.append(" Skipped: \(problem)")
             }
         } catch {
-            guard !error.isMemoryShortage, !error.mayPass else { throw error }
+            guard !error.isMemoryShortage, !error.mayPass, !error.isPartialRestore else {
+                throw error
+            }
             // A start logs these before it refuses.
             throw RecoveryError(error.label, error.description + damaged.joined())
         }

@@ -140,14 +140,24 @@ struct StartingPoint<IO: FileStorage> {
         _ name: SnapshotName, _ directory: DataDirectory<IO>
     ) throws(RecoveryError) {
         let (history, log) = (state.history, verified.log)
+        // A follower that had received the restore's source has only the entries before it.
+        let hasOldEntries =
+            log.hasSnapshotEntry || (log.hasEarlierEntries && hasNotBegun(history, in: directory))
         // No log of the restored cluster has the entry at which kvd's restore begins.
         let isAboveOldEntries =
             name.format == .kvd && history.startHash != 0 && !history.isByOtherTool
-            && history.fork.index == name.index && log.hasSnapshotEntry
+            && history.fork.index == name.index && hasOldEntries
         let isUnnamed =
             (name.format == .etcd || !state.v3.view.isEmpty) && state.logMode == .own
             && !log.snapshots.contains { $0.index == name.index }
         guard state.hasOnlyUnstartedMembers, isAboveOldEntries || isUnnamed else { return }
         throw RecoveryError(restored: "\(directory.snapPath)/\(name)", besideOldLogOf: directory)
+    }
+
+    /// Whether the member has never started, or last in the history that `restored` has left.
+    private func hasNotBegun(_ restored: ClusterHistory, in directory: DataDirectory<IO>) -> Bool {
+        if (try? directory.storage.kind(of: directory.votePath)) == .some(nil) { return true }
+        let note = try? HistoryFile(in: directory.memberPath, storage: directory.storage).read()
+        return restored.fork.parent != nil && note?.history.name == restored.fork.parent
     }
 }

@@ -12,9 +12,15 @@ struct LogCheck {
     /// Why the start refuses the log.
     let problem: WALError?
     /// The index that the member had applied, if the log ends before it.
-    let lostIndex: UInt64?
+    private(set) var lostIndex: UInt64?
+    /// Whether the log is from a restore, so that a start drops the files of an earlier member.
+    private(set) var isRestored = false
+    /// Why the start refuses the log beside the other files.
+    private(set) var mismatch: String?
 
-    var isWhole: Bool { scan.damage.isEmpty && problem == nil && lostIndex == nil }
+    var isWhole: Bool {
+        scan.damage.isEmpty && problem == nil && lostIndex == nil && mismatch == nil
+    }
     var lastIndex: UInt64 { replay.last?.index ?? 0 }
 
     static func run(
@@ -66,12 +72,31 @@ struct LogCheck {
         }
         let isRejoining = try files.notes(storage).contains(.rejoining)
         (self.replay, problem, logBytes) = (replay, refusal, bytes)
-        let isRestored =
-            lost != nil
-            && files.snapPath.map {
-                MixedFiles.dropsMark(walPath: files.walPath, snapPath: $0, storage: storage)
-            } == true
-        lostIndex = isRejoining || isRestored ? nil : lost
+        lostIndex = isRejoining ? nil : lost
+        guard let member = files.memberPath, problem == nil else { return }
+        do throws(RecoveryError) {
+            isRestored = try MixedFiles.acceptsRestore(
+                in: member, walPath: files.walPath, storage: storage, within: progress.memory)
+            if isRestored { lostIndex = nil }
+            // A restore's snapshot beside an old log shows only when it is loaded.
+            if isWhole, !isRestored, !isRejoining, lastIndex > 0, snapshot.index > 0,
+                !replay.snapshots.contains(where: { $0.index == snapshot.index })
+            {
+                try Self.tryStart(member, files.walPath, storage, progress)
+            }
+        } catch {
+            // The tools find all other faults themselves.
+            guard error.isPartialRestore else { return }
+            (mismatch, lostIndex) = ("\(error)", nil)
+        }
+    }
+
+    private static func tryStart(
+        _ memberPath: String, _ walPath: String, _ storage: some FileStorage, _ progress: Progress
+    ) throws(RecoveryError) {
+        guard "/\(memberPath)".hasSuffix("/member") else { return }
+        _ = try StartPreview(
+            parentPath(of: memberPath), walPath: walPath, within: progress.memory, storage: storage)
     }
 
     /// Returns the snapshot that a start takes, and why it refuses the log after it.

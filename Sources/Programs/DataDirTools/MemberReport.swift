@@ -136,6 +136,7 @@ package struct MemberReport {
 
     private var start: [String] {
         if let damage = check.scan.damage.first ?? check.problem { return ["refused: \(damage)"] }
+        if let mismatch = check.mismatch { return ["refused: \(mismatch)"] }
         if case .failure(let error) = state { return ["refused: \(error)"] }
         var lines: [String] = []
         if isFenced { lines.append("as a fenced member: serves no keys, and does not vote") }

@@ -63,10 +63,11 @@ package struct Verification<IO: FileStorage> {
 
     // MARK: The log
 
-    /// Returns whose log it is.
+    /// Returns whose the other files must be, or nil if that is unknown or does not matter.
     private mutating func log(_ files: MemberFiles) throws(DumpError) -> MemberID? {
         let check = try LogCheck.run(files, storage, progress)
         let scan = check.scan
+        if let mismatch = check.mismatch { bad(files.walPath, mismatch) }
         if let notes = try notesOfCopy(files, check) {
             report(scan, scan.damage.filter { !scan.isTraceOfCopying($0) }, files.walPath)
             reportCopy(scan.damage.filter(scan.isTraceOfCopying), notes, files.walPath)
@@ -82,7 +83,7 @@ package struct Verification<IO: FileStorage> {
                     + "\(check.lastIndex). Start it with --rejoin, or restore a backup.")
         }
         if check.isWhole, check.lastIndex == 0 { try checkIsNoRestore(files) }
-        return check.replay.metadata?.memberID
+        return check.isRestored ? nil : check.replay.metadata?.memberID
     }
 
     /// A start refuses an empty log beside a snapshot, unless a leader has sent that.

@@ -1,4 +1,5 @@
 import Cluster
+import Platform
 import V2Store
 import RaftModel
 import StateMachine
@@ -24,12 +25,13 @@ import Testing
 
     private func writeSnapshot(
         _ index: UInt64, term: UInt64, in directory: DataDirectory<SimulatedStorage>,
-        first: [Entry] = []
+        first: [Entry] = [], history: ClusterHistory = .inherited
     ) throws {
         let state = MemberState()
         for entry in first + Self.entries(UInt64(first.count + 1)...index, term) {
             _ = state.apply(entry, monotonic: 0, wall: 0)
         }
+        state.history = history
         let image = state.image()
         let snapshots = SnapshotDirectory(directory.snapPath, storage: storage)
         let writer = try snapshots.create(
@@ -47,6 +49,66 @@ import Testing
         try writeSnapshot(index, term: term, in: directory)
         let found = try Recovery.start(directory, options)
         #expect(found.snapshot.index == 0 && found.log.lastIndex == 10)
+    }
+
+    /// etcd's tool writes entries of term 1, and its member gets the snapshot from a leader.
+    ///
+    /// - Parameter noted: the name of the history in which the member has run, if it has.
+    @Test(
+        arguments: [(1, nil, false), (2, nil, true), (2, 7, true), (2, 8, false)]
+            as [(UInt64, UInt64?, Bool)])
+    func aRestoreIsRefusedAboveALogThatHadReceivedItsSource(
+        term: UInt64, noted: UInt64?, isRefused: Bool
+    ) throws {
+        let directory = try DataDirectory.open("/data", storage: storage)
+        let founder = Member(id: Self.ids.memberID, peerURLs: ["http://127.0.0.1:2380"])
+        var source = ClusterHistory(origin: .new)
+        source.name = .init(7)
+        var history = source.child(.restored, index: 20, revision: 0)
+        (history.startHash, history.founders) = (1, [founder.id])
+        if let noted {
+            var earlier = noted == 7 ? source : history
+            earlier.name = .init(noted)
+            _ = try VoteRecord.open(directory.votePath, storage: storage, member: founder.id)
+            try HistoryFile(in: directory.memberPath, storage: storage)
+                .save(HistoryClaim(of: founder.id, .settled, in: earlier))
+        }
+        try writeSnapshot(
+            20, term: 2, in: directory, first: Bootstrap.entries([founder]), history: history)
+        let wal = try WAL.create(
+            in: directory.walPath, storage: storage, metadata: Self.ids, options: options.wal)
+        try wal.append(hardState: nil, entries: Self.entries(1...10, term))
+        try wal.append(WALSnapshotRecord(index: 20, term: 2))
+        try wal.append(
+            hardState: HardState(term: 2, vote: .none, commit: 22),
+            entries: Self.entries(21...22, 2))
+        try wal.close()
+        for _ in 0..<2 {
+            var refusal = ""
+            do { try Recovery.start(directory, options).wal.close() } catch { refusal = "\(error)" }
+            #expect(isRefused ? refusal.contains("is from a restore") : refusal.isEmpty)
+        }
+    }
+
+    @Test func aForcedStartThatLacksMemoryLeavesTheLog() throws {
+        let directory = try makeMember()
+        try AppliedIndexFile(directory, of: Self.ids.memberID).write(20)
+        let name = try #require(try storage.list(directory.walPath).first { $0.hasSuffix(".wal") })
+        let path = "\(directory.walPath)/\(name)"
+        let end = try #require(storage.contents(of: path).lastIndex { $0 != 0 })
+        storage.flipBit(0, ofByte: end, in: path)
+        let (before, wasShort) = (storage.contents(of: path), Flag())
+        var options = options
+        options.forcesNewCluster = true
+        // Only the first read, which holds all entries, does not fit.
+        options.memory = MemoryCeiling(
+            bytesMax: 1 << 30, onShortage: { wasShort.set() },
+            residentBytes: { wasShort.isSet ? 0 : 2 << 30 })
+        let error = #expect(throws: RecoveryError.self) {
+            _ = try Recovery.start(directory, options)
+        }
+        #expect(error?.isMemoryShortage == true)
+        #expect(storage.contents(of: path) == before)
     }
 
     /// A restore was interrupted, or a new member was killed while it took its leader's snapshot.

@@ -215,6 +215,6 @@ public struct LogReader<IO: FileStorage> {
             metadata: metadata, hardState: hardState, entries: replay.entries,
             snapshots: replay.snapshots, lastIndex: lastIndex,
             lastTerm: replay.lastTerm ?? snapshot.term, report: report,
-            hasSnapshotEntry: replay.hasSnapshotEntry)
+            hasSnapshotEntry: replay.hasSnapshotEntry, hasEarlierEntries: replay.hasEarlierEntries)
     }
 }

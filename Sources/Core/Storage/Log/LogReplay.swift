@@ -23,6 +23,7 @@ package struct LogReplay: RecordReplay {
     /// The log's term at the snapshot's index, if the log has it.
     private var snapshotTerm: UInt64?
     private(set) var hasSnapshotEntry = false
+    private(set) var hasEarlierEntries = false
     private var terms: EntryTerms
     private(set) var positions = EntryPositions()
     private var metadataBytes: [UInt8] = []
@@ -153,6 +154,7 @@ package struct LogReplay: RecordReplay {
             removeEntries()
             if entry.index == snapshot.index { snapshotTerm = entry.term }
             hasSnapshotEntry = entry.index == snapshot.index && entry.term == snapshot.term
+            if entry.term > 1 { hasEarlierEntries = true }
         }
         last = (entry.index, entry.term)
         indices = min(indices?.lowerBound ?? entry.index, entry.index)...entry.index

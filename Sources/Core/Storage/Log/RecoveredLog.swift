@@ -17,6 +17,8 @@ public struct RecoveredLog: Sendable {
     package var storedEntries: StoredEntries?
     /// Whether the log has the snapshot's last entry itself, and not only its name.
     package var hasSnapshotEntry = false
+    /// Whether it has entries up to the snapshot from after term 1, which no restore writes.
+    package var hasEarlierEntries = false
 }
 
 /// Findings of a recovery.
