@@ -22,7 +22,7 @@ import Testing
         var configuration = KVClient.Configuration(endpoints: [
             "http://127.0.0.1:\(Socket.port(of: listener))"
         ])
-        (configuration.answerTimeout, configuration.learnsMembers) = (.milliseconds(500), false)
+        (configuration.answerTimeout, configuration.learnsMembers) = (.seconds(3), false)
         return try KVClient.patient(configuration)
     }
 

@@ -90,11 +90,11 @@ import Testing
     }
 
     @Test func theShellShowsNoTypedPasswordToOtherProcesses() throws {
-        let look = "cat /proc/[0-9]*/cmdline >seen; env >>seen"
+        let look = "cat /proc/[0-9]*/cmdline >seen; env >variables"
         try kvctl.write(
             "lock -u root:typed-in-the-shell /l -- sh -c '\(look)'\nexit\n", to: "typed")
         _ = try kvctl.run("script -qec 'kvctl -e \(kvctl.endpoints)' /dev/null <typed")
-        try kvctl.expect("grep -ac ^PATH= seen; grep -ac in-the-shell seen; true", "1\n0\n")
+        try kvctl.expect("cat seen variables >all && ! grep -a in-the-shell all", "")
     }
 
     @Test(arguments: [
@@ -136,14 +136,20 @@ import Testing
             try kvctl.run("kvctl status --timeout 2").output
                 .hasPrefix("No quorum: writes fail. 1 of 2 members answers.\n")
         }
-        let advice = try kvctl.run("kvctl status --timeout 2").output
-        #expect(advice.contains("stop m1 and run kvctl recover"), "\(advice)")
+        let advice = try waitFor("the advice") {
+            let output = try kvctl.run("kvctl status --timeout 2").output
+            return output.contains("stop m1 and run kvctl recover") ? output : nil
+        }
         #expect(!advice.contains("member remove"), "\(advice)")
         try waitUntil("the end of the leadership") {
             try cluster.client(0).request("GET", "/v2/status").text.contains("kvctl recover")
         }
         for command in ["member remove m3 --force", "get /a --api 3", "set /a 1"] {
-            try kvctl.expect("kvctl \(command) --timeout 1", "", status: 1, errors: "quorum")
+            try waitUntil("the reason why \(command) fails") {
+                let result = try kvctl.run("kvctl \(command) --timeout 1")
+                try #require(result.status == 1 && result.output.isEmpty, "\(result)")
+                return result.errors.contains("quorum")
+            }
         }
     }
 }

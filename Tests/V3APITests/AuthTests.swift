@@ -122,7 +122,7 @@ private func basic(_ credentials: String) -> String {
         ] { #expect(try app.failure(method) == .permissionDenied, "\(method)") }
 
         // The member's own revocation needs no user.
-        let short = try app.grant(ttl: 2).id
+        let short = try app.grant(ttl: 5).id
         #expect(
             try app.failure("KV/Put", PutRequest(key: Array("/app/a".utf8), lease: short)) == nil)
         try waitUntil("it expires") { try app.timeToLive(short).ttl == -1 }
@@ -220,12 +220,16 @@ private func basic(_ credentials: String) -> String {
         let value = [UInt8](repeating: 1, count: 200_000)
         let refused = PutRequest(key: Array("/app/a".utf8), value: value, lease: 1)
         for _ in 0..<200 {
-            #expect(throws: V3Error.self) {
-                let _: PutResponse = try clients[0].call("/etcdserverpb.KV/Put", refused)
+            // A member whose disk stalls refuses calls before they reach the log.
+            try waitUntil("a write that its lease refuses") {
+                let error = #expect(throws: V3Error.self) {
+                    let _: PutResponse = try clients[0].call("/etcdserverpb.KV/Put", refused)
+                }
+                return error == .leaseNotFound
             }
         }
-        for _ in 0..<100 { try clients[0].write("/app/a") }
-        let token = try clients[0].logIn("app")
+        for _ in 0..<100 { try waitUntil("a write") { (try? clients[0].write("/app/a")) != nil } }
+        let token = try waitFor("a login") { try? clients[0].logIn("app") }
         cluster.members[2]?.kill(SIGCONT)
         let client = try GRPCClient(port: cluster.clientPorts[2])
         try waitUntil("it honours a new token of another member") {

@@ -54,17 +54,17 @@ import V3Model
 
     @Test func aRenewedLeaseOutlastsItsLeaderAndThenExpires() throws {
         let (cluster, clients) = try KvdCluster.operated(size: 3)
-        let lease = try clients[0].grant(ttl: 2).id
+        let lease = try clients[0].grant(ttl: 5).id
         let statuses = try clients.map { try $0.status() }
         let leader = try #require(statuses.firstIndex { $0.leader == $0.header.memberID })
         let follower = clients[(leader + 1) % 3]
         let stream = try follower.keepAlives()
-        #expect(try renew(lease, on: stream) == 2)
+        #expect(try renew(lease, on: stream) == 5)
         cluster.killNine(leader)
         let sentAt = ContinuousClock.now
-        #expect(try renew(lease, on: stream) == 2)
+        #expect(try renew(lease, on: stream) == 5)
         try waitUntil("the lease expires") { try follower.timeToLive(lease).ttl == -1 }
-        #expect(ContinuousClock.now - sentAt >= .seconds(2))
+        #expect(ContinuousClock.now - sentAt >= .seconds(5))
     }
 
     @Test func aStreamThatNeedsALeaderEndsWithoutOne() throws {

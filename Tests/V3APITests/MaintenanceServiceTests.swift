@@ -8,7 +8,7 @@ import V3Model
     private static let put = PutRequest(key: [1], value: Array(repeating: 0, count: 10_000))
 
     @Test func movesLeadershipAndComparesMembers() throws {
-        let (_, clients) = try KvdCluster.operated(size: 3)
+        let (_, clients) = try KvdCluster.operated(size: 3, ["--election-timeout", "3000"])
         for _ in 0..<3 { #expect(try clients[0].failure("KV/Put", Self.put) == nil) }
         try waitUntil("all have the writes") {
             try clients.allSatisfy { try $0.status().header.revision == 4 }

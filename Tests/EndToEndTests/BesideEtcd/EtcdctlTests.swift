@@ -17,7 +17,9 @@ struct EtcdctlTests {
     func kvdAnswersAsRecorded(_ name: String, _ size: Int) throws {
         // etcd's output about members has changed since 2.3, so these outputs are kvd's own.
         let isOwn = name == "members"
-        try play(name, try KvdCluster(size: size), records: isOwn && Self.isRecording)
+        let timing = MemberSetup.fastTiming + ["--election-timeout", "3000"]
+        try play(
+            name, try KvdCluster(size: size, extra: timing), records: isOwn && Self.isRecording)
     }
 
     @Test(

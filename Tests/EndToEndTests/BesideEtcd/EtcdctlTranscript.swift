@@ -169,7 +169,9 @@ private final class ShellCommand {
 
     init(_ line: String, _ environment: [String: String]) throws {
         file = FileManager.default.temporaryDirectory.appending(path: "etcdctl-\(UUID())")
-        process = try Invocation(["/bin/sh", "-c", line], environment: environment)
+        // The default timeout of one second is too short on a busy test machine.
+        let patient = line.replacing("etcdctl ", with: "etcdctl --timeout 1m --total-timeout 1m ")
+        process = try Invocation(["/bin/sh", "-c", patient], environment: environment)
             .start(output: .file(file.path))
     }
 

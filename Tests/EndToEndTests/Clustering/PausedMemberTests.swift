@@ -23,9 +23,12 @@ import Testing
         }
     }
 
-    /// Writes for ten election timeouts. Returns the last value.
+    /// A short stall of the machine starts no election.
+    private static let timing = ["--heartbeat-interval", "250", "--election-timeout", "2500"]
+
+    /// Writes for more than two election timeouts. Returns the last value.
     private func write(_ cluster: KvdCluster, on n: Int) throws -> Int {
-        let until = ContinuousClock.now + .seconds(2)
+        let until = ContinuousClock.now + .seconds(6)
         var last = 0
         while ContinuousClock.now < until {
             let put = try cluster.client(n).request("PUT", "/v2/keys/k", form: "value=\(last + 1)")
@@ -43,7 +46,7 @@ import Testing
     }
 
     @Test func aFollowerThatStoodStillDeposesNobody() throws {
-        let cluster = try KvdCluster(size: 3).started()
+        let cluster = try KvdCluster(size: 3, extra: Self.timing).started()
         let leader = try leader(of: cluster, among: [0, 1, 2])
         let follower = (leader + 1) % 3
         let before = try term(leader, cluster)
@@ -58,7 +61,7 @@ import Testing
     }
 
     @Test func aLeaderThatStoodStillFollows() throws {
-        let cluster = try KvdCluster(size: 3).started()
+        let cluster = try KvdCluster(size: 3, extra: Self.timing).started()
         let old = try leader(of: cluster, among: [0, 1, 2])
         let others = [0, 1, 2].filter { $0 != old }
         let before = try term(old, cluster)

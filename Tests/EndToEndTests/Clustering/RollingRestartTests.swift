@@ -12,7 +12,7 @@ import Testing
 /// sets the number of rounds.
 @Suite(.long, .serialized) struct RollingRestartTests {
     @Test func nobodyWaitsForAnElection() throws {
-        let cluster = try KvdCluster(size: 3, extra: []).started()
+        let cluster = try KvdCluster(size: 3, extra: ["--election-timeout", "3000"]).started()
         let rounds = Int(ProcessInfo.processInfo.environment["KVD_ROLLING_ROUNDS"] ?? "") ?? 2
         for round in 0..<rounds {
             // The leader and two followers.

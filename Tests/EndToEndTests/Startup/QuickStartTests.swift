@@ -56,10 +56,12 @@ import Testing
         }
         let lists = try (0..<3).map { try cluster.client($0).request("GET", "/v2/members").text }
         #expect(Set(lists).count == 1, "all members list the same members")
-        let leaders = try (0..<3).map {
-            try cluster.client($0).request("GET", "/v2/members/leader").text
+        try waitUntil("all members name the same leader") {
+            let leaders = try (0..<3).map {
+                try cluster.client($0).request("GET", "/v2/members/leader")
+            }
+            return leaders[0].status == 200 && Set(leaders.map(\.text)).count == 1
         }
-        #expect(Set(leaders).count == 1, "all members name the same leader")
     }
 
     @Test func theLogSaysWhatTheArticleShows() throws {
@@ -128,8 +130,9 @@ extension KvdCluster {
     /// The number of the member that leads.
     func leader() throws -> Int {
         let running = try #require(members.indices.first { members[$0] != nil })
-        let answer = try client(running).request("GET", "/v2/members/leader")
-        let name = try #require(answer.json["name"] as? String)
+        let name = try waitFor("a leader") {
+            try client(running).request("GET", "/v2/members/leader").json["name"] as? String
+        }
         return try #require(members.indices.first { "m\($0 + 1)" == name })
     }
 }

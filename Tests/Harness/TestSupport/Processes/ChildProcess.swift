@@ -56,6 +56,16 @@ package final class ChildProcess: Sendable {
     /// Has no effect on a program that has ended.
     package func send(_ signal: Int32) {
         reaped.withLock { if $0 == nil { kill(id, signal) } }
+        guard signal == SIGSTOP else { return }
+        // The other threads run until one has taken the signal.
+        let deadline = ContinuousClock.now + .seconds(30)
+        while isRunning, !isStopped, ContinuousClock.now < deadline { usleep(200) }
+    }
+
+    private var isStopped: Bool {
+        var info = siginfo_t()
+        return waitid(P_PID, id_t(id), &info, WSTOPPED | WNOHANG | WNOWAIT) == 0
+            && info.si_signo == SIGCHLD
     }
 
     func killGroup() {
