@@ -257,6 +257,23 @@ import Testing
         try expectRefusalByAll("is from a restore, but the log")
     }
 
+    /// The old log names a snapshot of that index.
+    @Test func aRestoreOfAMembersOwnSnapshotIsRefusedAboveItsLog() throws {
+        try start("--snapshot-count", "10")
+        try put("a", count: 15)
+        try waitUntil("a snapshot") { (try? shell("ls m1.etcd/member/snap/*.ksnap")) != nil }
+        try put("b", count: 5)
+        stop()
+        let dump = ProcessSupport.executable("kvd-dump").path
+        let member = "--name m1 --initial-cluster m1=http://127.0.0.1:\(cluster.peerPorts[0])"
+        try shell(
+            """
+            \(dump) restore $(ls m1.etcd/member/snap/*.ksnap | head -n 1) --to restored \(member)
+            rm -r m1.etcd/member/snap; cp -r restored/member/snap m1.etcd/member
+            """)
+        try expectRefusalByAll("is from a restore, but the log")
+    }
+
     /// kubeadm puts etcd's dir back after a failed switch, and the switch is tried again.
     @Test(.enabled(if: hasEtcd))
     func etcdsFilesOverKvdsAreImportedAgain() throws {

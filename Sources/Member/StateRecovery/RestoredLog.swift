@@ -60,8 +60,8 @@ struct RestoredLog {
         guard let problem else { return }
         throw RecoveryError(
             partialRestore: """
-                \(problem). Remove both \(snapPath) and the log in \(walPath), and copy the restored \
-                snap and wal there again
+                \(problem). Remove both \(snapPath) and the log in \(walPath), and copy the \
+                restored snap and wal there again
                 """)
     }
 

@@ -79,8 +79,10 @@ struct LogCheck {
                 in: member, walPath: files.walPath, storage: storage, within: progress.memory)
             if isRestored { lostIndex = nil }
             // A restore's snapshot beside an old log shows only when it is loaded.
-            if isWhole, !isRestored, !isRejoining, lastIndex > 0, snapshot.index > 0,
-                !replay.snapshots.contains(where: { $0.index == snapshot.index })
+            let mayBeRestored =
+                !replay.snapshots.contains { $0.index == snapshot.index }
+                || (snapshots.count == 1 && replay.hasEarlierEntries)
+            if isWhole, !isRestored, !isRejoining, lastIndex > 0, snapshot.index > 0, mayBeRestored
             {
                 try Self.tryStart(member, files.walPath, storage, progress)
             }

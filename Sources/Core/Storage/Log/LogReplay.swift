@@ -23,7 +23,7 @@ package struct LogReplay: RecordReplay {
     /// The log's term at the snapshot's index, if the log has it.
     private var snapshotTerm: UInt64?
     private(set) var hasSnapshotEntry = false
-    private(set) var hasEarlierEntries = false
+    package private(set) var hasEarlierEntries = false
     private var terms: EntryTerms
     private(set) var positions = EntryPositions()
     private var metadataBytes: [UInt8] = []
