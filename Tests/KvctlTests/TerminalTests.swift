@@ -112,6 +112,13 @@ import Testing
 
 /// `status` and `member remove` while members are down.
 @Suite struct VerdictTests {
+    @Test func theOnlyVoterStaysForItsLearner() throws {
+        let (cluster, kvctl) = try KvctlSession.started(size: 1, extra: [])
+        defer { withExtendedLifetime(cluster) {} }
+        try #require(try kvctl.run("kvctl member add m2 http://127.0.0.1:1").status == 0)
+        try kvctl.expect("kvctl member remove m1 --force", "", status: 1, errors: "only voter")
+    }
+
     @Test func theFirstLineSaysWhetherWritesWork() throws {
         let (cluster, kvctl) = try KvctlSession.started(size: 3, extra: [])
         try waitUntil("all client URLs") {

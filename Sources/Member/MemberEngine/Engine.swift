@@ -426,10 +426,9 @@ extension Engine {
         } catch {
             return answer(ticket, change.kind, .failure(.membership(error)))
         }
-        // Learners that lose their only voter never get a leader.
         let strandsLearners =
-            change.kind == .remove && membership.ids == [change.member]
-            && membership.listed.count > 1
+            change.kind == .remove && membership.needsItsOnlyVoter
+            && membership.ids == [change.member]
         let isGuarded = (configuration.refusesUnsafeReconfiguration && !isForced) || strandsLearners
         if isGuarded, let error = quorumError(after: change) {
             return answer(ticket, change.kind, .failure(error))

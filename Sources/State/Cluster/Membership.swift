@@ -106,6 +106,9 @@ package struct Membership: Equatable, Sendable {
         }
     }
 
+    /// Learners that lose their only voter never get a leader.
+    package var needsItsOnlyVoter: Bool { members.count == 1 && !learners.isEmpty }
+
     /// The number of started members, for messages.
     package var standing: String {
         "\(members.filter(\.isStarted).count) of \(members.count) members are started"

@@ -150,6 +150,10 @@ extension ClientServer {
                 .json(.conflict))
         case .failure(.unreachable(let missing, let count)):
             return message(text: refusal(missing, of: count), .json(.conflict))
+        case .failure(.tooFewStarted) where kind == .remove && engine.membership.needsItsOnlyVoter:
+            return message(
+                "etcdserver: the only voter cannot be removed before a learner has become a voter",
+                .json(.conflict))
         case .failure(.refused), .failure(.tooFewStarted): return internalError()
         }
     }
