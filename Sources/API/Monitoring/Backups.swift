@@ -9,7 +9,7 @@ internal import Synchronization
 ///     X-Raft-Index: 5
 ///     X-Raft-Term: 2
 ///     X-Kvd-Content-Hash: 09c3e5f0a1b2c3d4
-///     X-Kvd-No-Leader: true                  (only then)
+///     X-Kvd-No-Leader: true                  (only if the member has no leader)
 ///     Content-Disposition: attachment; filename="0000000000000002-0000000000000005.ksnap"
 ///     Transfer-Encoding: chunked
 ///

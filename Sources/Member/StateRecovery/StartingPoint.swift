@@ -154,7 +154,7 @@ struct StartingPoint<IO: FileStorage> {
         throw RecoveryError(restored: "\(directory.snapPath)/\(name)", besideOldLogOf: directory)
     }
 
-    /// Whether the member has never started, or last in the history that `restored` has left.
+    /// Whether the member has never started, or last ran in the parent history of `restored`.
     private func hasNotBegun(_ restored: ClusterHistory, in directory: DataDirectory<IO>) -> Bool {
         if (try? directory.storage.kind(of: directory.votePath)) == .some(nil) { return true }
         let note = try? HistoryFile(in: directory.memberPath, storage: directory.storage).read()

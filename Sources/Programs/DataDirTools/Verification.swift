@@ -63,7 +63,7 @@ package struct Verification<IO: FileStorage> {
 
     // MARK: The log
 
-    /// Returns whose the other files must be, or nil if that is unknown or does not matter.
+    /// Returns the member that must own the other files, or nil if it is unknown or any may.
     private mutating func log(_ files: MemberFiles) throws(DumpError) -> MemberID? {
         let check = try LogCheck.run(files, storage, progress)
         let scan = check.scan
