@@ -85,6 +85,32 @@ import Testing
         #expect(cluster[leader].membership.ids == cluster.ids)
     }
 
+    @Test func queuedRemovalsLeaveLearnersAVoter() throws {
+        let (cluster, leader) = try started(size: 2)
+        let added = propose(addition(90, "http://new:1"), on: leader, cluster)
+        try #require(cluster.tick(until: { cluster.effect(added, on: leader) != nil }))
+        let tickets = [1 - leader, leader].map {
+            propose(ConfChange(kind: .remove, member: cluster.ids[$0]), on: leader, cluster)
+        }
+        try #require(cluster.tick(until: { cluster.answer(tickets[1], on: leader) != nil }))
+        #expect(cluster.fault(tickets[1], on: leader) == .tooFewStarted)
+        #expect(cluster[leader].membership.ids == [cluster.ids[leader]])
+    }
+
+    /// Its sender still knew two voters.
+    @Test func aForwardedRemovalLeavesLearnersAVoter() throws {
+        let (cluster, leader) = try started(size: 1)
+        let added = propose(addition(90, "http://new:1"), on: leader, cluster)
+        try #require(cluster.tick(until: { cluster.effect(added, on: leader) != nil }))
+        let removal = ConfChange(id: 7, kind: .remove, member: cluster.ids[leader])
+        let entry = Entry(kind: .confChange, data: removal.encoded())
+        cluster[leader].receive([
+            Message(.propose, to: cluster.ids[leader], from: MemberID(90), entries: [entry])
+        ])
+        cluster.tick(times: 5)
+        #expect(cluster[leader].membership.ids == cluster.ids)
+    }
+
     /// Each removal alone leaves a quorum.
     @Test(arguments: [false, true]) func queuedRemovalsKeepAQuorum(onLeader: Bool) throws {
         let (cluster, leader) = try started(size: 5, isStrict: true)

@@ -8,7 +8,8 @@ extension Raft {
     /// applied.
     ///
     /// While a conf change is pending, a second one is refused and an empty entry takes its place.
-    /// On a leader it comes back in `Ready.refusedConfChanges`.
+    /// So is the removal of the only voter while there are learners. On a leader a refused change
+    /// comes back in `Ready.refusedConfChanges`.
     public mutating func propose(_ entries: [Entry]) throws(ProposalError) {
         guard !entries.isEmpty else { return }
         if role == .leader { return try lead(entries, isLocal: true) }
@@ -73,6 +74,8 @@ extension Raft {
                 events.append(.confChangeRefused(pendingIndex: pendingConfIndex))
             } else if !isLocal, ![0, votersDigest].contains(entries[i].index) {
                 events.append(.confChangeRefused(pendingIndex: pendingConfIndex))
+            } else if strandsLearners(entries[i]) {
+                events.append(.confChangeRefused(pendingIndex: pendingConfIndex))
             } else if let member = rejoiningMember(needed: entries[i]) {
                 events.append(.removalPutOff(rejoining: member))
             } else {
@@ -83,6 +86,14 @@ extension Raft {
             entries[i] = Entry()
         }
         return entries
+    }
+
+    /// Whether a conf change removes the only voter, so that no member could lead its learners.
+    private func strandsLearners(_ entry: Entry) -> Bool {
+        guard members.all.count > 1, let change = try? ConfChange.decode(entry.data) else {
+            return false
+        }
+        return change.kind == .remove && confState.members == [change.member]
     }
 
     /// Sets the entries' terms and indices and appends them to the leader's log.

@@ -1119,6 +1119,7 @@ extension Engine {
     private func updateMembership() {
         isMember = membership.enrolled(memberID) != nil
         raft.setLearners(membership.learners.map(\.id))
+        if membership.needsItsOnlyVoter { confChanges.guardRemovals(of: membership.ids[0]) }
     }
 
     private func compareAtStart(isFirst: Bool) {

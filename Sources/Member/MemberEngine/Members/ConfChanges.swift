@@ -60,6 +60,8 @@ struct ConfChanges {
         queue.add(change, isGuarded: isGuarded)
     }
 
+    mutating func guardRemovals(of member: MemberID) { queue.guardRemovals(of: member) }
+
     /// Returns the change that `propose` would propose now, if it is guarded.
     mutating func dueGuarded(applied: UInt64, now: Int64) -> (change: ConfChange, mayBeInLog: Bool)?
     {

@@ -19,8 +19,8 @@ struct MemberChangeQueue {
         let id: UInt64
         let entry: Entry
         let isRepeatable: Bool
-        /// nil unless `--strict-reconfig-check` applies to it.
-        let guarded: ConfChange?
+        /// nil unless it is checked again when it is due.
+        var guarded: ConfChange?
         /// Monotonic nanoseconds, or nil if not proposed yet.
         var proposedAt: Int64?
         /// Set if it was refused: it can be proposed again when this index is applied.
@@ -47,6 +47,16 @@ struct MemberChangeQueue {
                 id: change.id, entry: Entry(kind: .confChange, data: change.encoded()),
                 isRepeatable: change.kind != .update,
                 guarded: isGuarded && change.kind != .update ? change : nil))
+    }
+
+    /// Has the removals of `member` checked when they are due, even forced ones.
+    mutating func guardRemovals(of member: MemberID) {
+        for i in changes.indices {
+            guard let change = try? ConfChange.decode(changes[i].entry.data),
+                change.kind == .remove, change.member == member
+            else { continue }
+            changes[i].guarded = change
+        }
     }
 
     /// Returns the change to propose now, or nil. Call `proposed` if Raft accepts it.
