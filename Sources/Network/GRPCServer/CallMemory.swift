@@ -8,17 +8,22 @@ final class CallMemory {
     private static var spareBytesMax: Int { 8 << 10 }
     private static var sparesMax: Int { 512 }
     private static var loanStepBytes: Int { 1 << 20 }
+    /// Counts the loans of all event loops.
+    static let allLoans = Budget(limit: .max)
 
     private let bytesMax: Int
     var heldBytes = 0 {
         didSet { if loanBytesMax > 0, heldBytes > bytesMax || loanBytes > 0 { settleLoan() } }
     }
     private var spares: [ByteBuffer] = []
-    private let lender = Budget.Share(of: .requestMemory)
+    private let lender: Budget.Share
+    /// This event loop's part of all loans.
+    private let ownLoan: Budget.Share
     private let loanBytesMax: Int
     private var loanBytes = 0
 
-    init(_ settings: GRPCSettings) {
+    init(_ settings: GRPCSettings, lender: Budget = .requestMemory, loans: Budget = allLoans) {
+        (self.lender, ownLoan) = (Budget.Share(of: lender), Budget.Share(of: loans))
         (bytesMax, loanBytesMax) = (settings.memoryBytesMax, settings.loanBytesMax)
     }
 
@@ -52,8 +57,11 @@ final class CallMemory {
         let step = Self.loanStepBytes
         let excess = (max(0, heldBytes - bytesMax) + step - 1) / step * step
         // Small connections and the responses to writes pass the cap without a loan.
-        let bytes = min(excess, loanBytesMax, lender.budget.limit / 2)
-        if exchange(&loanBytes, with: bytes) != bytes { lender.resize(to: bytes) }
+        let room = lender.budget.limit / 2 - (ownLoan.budget.used - loanBytes)
+        let bytes = min(excess, loanBytesMax, max(0, room))
+        guard exchange(&loanBytes, with: bytes) != bytes else { return }
+        ownLoan.resize(to: bytes)
+        lender.resize(to: bytes)
     }
 
     /// Returns an empty buffer.
