@@ -36,6 +36,18 @@ struct AddressSpaceTests {
         try ScriptedHost.expect("wrapper='prlimit --data=0:'; up; etcdctl put k v; has k v")
     }
 
+    @Test func verifyAppliesNoEntry() throws {
+        try ScriptedHost.expect(
+            helpers + """
+                snap=default.etcd/member/snap; up --snapshot-count 20
+                until ls $snap/*.ksnap; do curl -s -XPUT $keys/small; sleep 0.05; done; down
+                up --max-memory-bytes $((300 << 20)) --snapshot-bytes $((1 << 30))
+                fill k 1000000; down
+                ls $snap/*.ksnap | wc -l | grep -x 1
+                prlimit --data=$((180 << 20)) kvd-dump verify default.etcd
+                """)
+    }
+
     @Test func aDirThatDoesNotFitIsRefused() throws {
         try ScriptedHost.expect(
             helpers + """

@@ -40,10 +40,8 @@ package struct StartPreview {
         _ release: EtcdRelease?, _ store: StateOptions, _ memory: MemoryCeiling
     ) throws(RecoveryError) {
         let (storage, walPath) = (directory.storage, directory.walPath)
-        let silent = Logger(label: "etcdserver") { (_: String) in SwiftLogNoOpLogHandler() }
-        var options = Recovery<IO>.Options(
-            store: store, wal: WALOptions(), monotonic: 0, unixSeconds: 0, logger: silent)
-        (options.memory, options.etcdRelease) = (memory, release)
+        var options: Recovery<IO>.Options = Self.silentOptions(store, memory)
+        options.etcdRelease = release
         // Before the log, which then contains what a running server has applied.
         let mark = try RecoveryError.disk { () throws(StorageError) in
             try CommitMark.look(at: directory.markPath, storage: storage)
@@ -74,6 +72,27 @@ package struct StartPreview {
         members = KnownMembers(identity: log.metadata, membership: state.membership)
         keys = state.hashedKeys
         lostIndex = mark?.lostIndex(of: member, logEndingAt: log.lastIndex)
+    }
+
+    /// Throws if the snapshot that a start takes does not belong to the log. Applies no entry.
+    package static func checkSnapshot(
+        _ dataDirectory: String, walPath: String, within memory: MemoryCeiling,
+        storage: some FileStorage
+    ) throws(RecoveryError) {
+        let directory = DataDirectory.unlocked(dataDirectory, storage: storage, walPath: walPath)
+        _ = try StartingPoint.find(
+            among: snapshots(in: directory), in: directory, silentOptions(StateOptions(), memory)
+        ) { _, _ throws(RecoveryError) in }
+    }
+
+    private static func silentOptions<IO: FileStorage>(
+        _ store: StateOptions, _ memory: MemoryCeiling
+    ) -> Recovery<IO>.Options {
+        let silent = Logger(label: "etcdserver") { (_: String) in SwiftLogNoOpLogHandler() }
+        var options = Recovery<IO>.Options(
+            store: store, wal: WALOptions(), monotonic: 0, unixSeconds: 0, logger: silent)
+        options.memory = memory
+        return options
     }
 
     /// A start creates a missing `snap`.

@@ -140,9 +140,11 @@ struct StartingPoint<IO: FileStorage> {
         _ name: SnapshotName, _ directory: DataDirectory<IO>
     ) throws(RecoveryError) {
         let (history, log) = (state.history, verified.log)
-        // A follower that had received the restore's source has only the entries before it.
+        // A follower that had received the restore's source has only the entries around it. A
+        // restored cluster's first leader has a later term, and a forced start adds conf changes.
         let hasOldEntries =
-            log.hasSnapshotEntry || (log.hasEarlierEntries && hasNotBegun(history, in: directory))
+            log.hasSnapshotEntry || log.continuesSnapshotTerm
+            || (log.hasEarlierEntries && hasNotBegun(history, in: directory))
         // No log of the restored cluster has the entry at which kvd's restore begins.
         let isAboveOldEntries =
             name.format == .kvd && history.startHash != 0 && !history.isByOtherTool

@@ -78,27 +78,24 @@ struct LogCheck {
             isRestored = try MixedFiles.acceptsRestore(
                 in: member, walPath: files.walPath, storage: storage, within: progress.memory)
             if isRestored { lostIndex = nil }
+            guard isWhole, !isRestored, !isRejoining, lastIndex > 0, snapshot.index > 0,
+                "/\(member)".hasSuffix("/member")
+            else { return }
             // A restore's snapshot beside an old log shows only when it is loaded.
-            let mayBeRestored =
-                !replay.snapshots.contains { $0.index == snapshot.index }
-                || (snapshots.count == 1 && replay.hasEarlierEntries)
-            if isWhole, !isRestored, !isRejoining, lastIndex > 0, snapshot.index > 0, mayBeRestored
+            let (directory, memory) = (parentPath(of: member), progress.memory)
+            if !replay.snapshots.contains(where: { $0.index == snapshot.index }) {
+                _ = try StartPreview(
+                    directory, walPath: files.walPath, within: memory, storage: storage)
+            } else if snapshots.count == 1, replay.hasEarlierEntries || replay.continuesSnapshotTerm
             {
-                try Self.tryStart(member, files.walPath, storage, progress)
+                try StartPreview.checkSnapshot(
+                    directory, walPath: files.walPath, within: memory, storage: storage)
             }
         } catch {
             // The tools find all other faults themselves.
             guard error.isPartialRestore else { return }
             (mismatch, lostIndex) = ("\(error)", nil)
         }
-    }
-
-    private static func tryStart(
-        _ memberPath: String, _ walPath: String, _ storage: some FileStorage, _ progress: Progress
-    ) throws(RecoveryError) {
-        guard "/\(memberPath)".hasSuffix("/member") else { return }
-        _ = try StartPreview(
-            parentPath(of: memberPath), walPath: walPath, within: progress.memory, storage: storage)
     }
 
     /// Returns the snapshot that a start takes, and why it refuses the log after it.

@@ -53,12 +53,16 @@ import Testing
 
     /// etcd's tool writes entries of term 1, and its member gets the snapshot from a leader.
     ///
-    /// - Parameter noted: the name of the history in which the member has run, if it has.
+    /// - Parameters:
+    ///   - noted: the name of the history in which the member has run, if it has.
+    ///   - next: the term of the entries after the snapshot, whose own is 2.
     @Test(
-        arguments: [(1, nil, false), (2, nil, true), (2, 7, true), (2, 8, false)]
-            as [(UInt64, UInt64?, Bool)])
+        arguments: [
+            (1, nil, 3, false), (2, nil, 3, true), (2, 7, 3, true), (2, 8, 3, false),
+            (1, 8, 2, true),
+        ] as [(UInt64, UInt64?, UInt64, Bool)])
     func aRestoreIsRefusedAboveALogThatHadReceivedItsSource(
-        term: UInt64, noted: UInt64?, isRefused: Bool
+        term: UInt64, noted: UInt64?, next: UInt64, isRefused: Bool
     ) throws {
         let directory = try DataDirectory.open("/data", storage: storage)
         let founder = Member(id: Self.ids.memberID, peerURLs: ["http://127.0.0.1:2380"])
@@ -80,8 +84,8 @@ import Testing
         try wal.append(hardState: nil, entries: Self.entries(1...10, term))
         try wal.append(WALSnapshotRecord(index: 20, term: 2))
         try wal.append(
-            hardState: HardState(term: 2, vote: .none, commit: 22),
-            entries: Self.entries(21...22, 2))
+            hardState: HardState(term: next, vote: .none, commit: 22),
+            entries: Self.entries(21...22, next))
         try wal.close()
         for _ in 0..<2 {
             var refusal = ""

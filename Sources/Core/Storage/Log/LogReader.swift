@@ -215,6 +215,7 @@ public struct LogReader<IO: FileStorage> {
             metadata: metadata, hardState: hardState, entries: replay.entries,
             snapshots: replay.snapshots, lastIndex: lastIndex,
             lastTerm: replay.lastTerm ?? snapshot.term, report: report,
-            hasSnapshotEntry: replay.hasSnapshotEntry, hasEarlierEntries: replay.hasEarlierEntries)
+            hasSnapshotEntry: replay.hasSnapshotEntry, hasEarlierEntries: replay.hasEarlierEntries,
+            continuesSnapshotTerm: replay.continuesSnapshotTerm)
     }
 }

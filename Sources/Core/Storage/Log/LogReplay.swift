@@ -24,6 +24,7 @@ package struct LogReplay: RecordReplay {
     private var snapshotTerm: UInt64?
     private(set) var hasSnapshotEntry = false
     package private(set) var hasEarlierEntries = false
+    package private(set) var continuesSnapshotTerm = false
     private var terms: EntryTerms
     private(set) var positions = EntryPositions()
     private var metadataBytes: [UInt8] = []
@@ -149,6 +150,9 @@ package struct LogReplay: RecordReplay {
             if let before = terms[entry.index - 1], entry.term < before {
                 return .termWentBack(from: before, to: entry.term)
             }
+            if entry.index == snapshot.index + 1 {
+                continuesSnapshotTerm = entry.kind == .normal && entry.term == snapshot.term
+            }
             keep(entry)
         } else {
             removeEntries()
@@ -173,6 +177,7 @@ package struct LogReplay: RecordReplay {
         entries.removeAll()
         positions.keepNone()
         terms = EntryTerms(after: snapshot.index)
+        continuesSnapshotTerm = false
     }
 
     /// Moves the snapshot forward to an entry that the reader has applied, and drops the entries up

@@ -19,6 +19,8 @@ public struct RecoveredLog: Sendable {
     package var hasSnapshotEntry = false
     /// Whether it has entries up to the snapshot from after term 1, which no restore writes.
     package var hasEarlierEntries = false
+    /// Whether the entry after the snapshot is a normal one of the snapshot's term.
+    package var continuesSnapshotTerm = false
 }
 
 /// Findings of a recovery.
