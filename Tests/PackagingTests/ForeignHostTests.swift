@@ -131,4 +131,28 @@ struct ForeignHostTests {
             ((levels \(forbids ? "==" : ">") 1))
             """)
     }
+
+    /// Each line reaches the file `log` before it blocks on the pipe.
+    @Test(arguments: [
+        "fill; kvd $out 2>&3 & pid=$!; logged .; kill $pid; ends 0",
+        """
+        url=https://127.0.0.1:2379
+        setsid kvd $out --auto-tls --listen-client-urls $url --advertise-client-urls $url 2>&3 &
+        pid=$!; logged 'ready to serve'; fill; kill -HUP $pid; logged hangup; ends TERM
+        """,
+        """
+        unshare --pid --fork --kill-child --mount-proc kvd $out 2>&3 &
+        logged 'ready to serve'; pid=$(cat /proc/$!/task/$!/children); fill; ends TERM
+        """,
+    ])
+    func aBlockedLogSwallowsNoSignal(script: String) throws {
+        try ScriptedHost.expect(
+            """
+            mkfifo pipe; exec 3<>pipe; out='--log-outputs log,stderr'
+            fill() { dd if=/dev/zero of=pipe bs=1 oflag=nonblock 2>/dev/null || true; }
+            logged() { until grep -q "$1" log; do sleep 0.05; done; }
+            ends() { for n in {1..300}; do kill -$1 $pid || return 0; sleep 0.1; done; false; }
+            \(script)
+            """)
+    }
 }

@@ -92,6 +92,8 @@ package enum Daemon {
 
     private static func run(_ asked: ServerConfiguration, _ machine: HostEnvironment) -> Never {
         var configuration = asked
+        let started = ShutdownHandle()
+        if !configuration.isCheckOnly { StopSignals.watch { started.stop(by: $0) } }
         let logProblems = LogSetup.start(configuration)
         let log = Logger(label: "etcdmain")
         var notes: [ConfigurationNote] = []
@@ -137,10 +139,11 @@ package enum Daemon {
         }
         guard let reservation else { exit(1) }
         write(configuration.tlsNotes)
-        let started = ShutdownHandle()
+        // The log has taken its first lines, so a stop can be logged from here on.
+        started.set { StopSignals.die(by: $0) }
         var hangup: (@Sendable () -> Void)?
         if security.isUsed, !StopSignals.isHangupOfTerminal { hangup = { security.reload() } }
-        StopSignals.watch(log: log, hangup: hangup) { signal in started.stop(by: signal) }
+        StopSignals.watchHangup(log: log, hangup)
         let end: Server.End
         do throws(StartError) {
             end = try serve(reservation, configuration, reason, security, started)
@@ -211,6 +214,7 @@ package enum Daemon {
     }
 
     private static func end(_ report: ExitReport) -> Never {
+        StopSignals.unblock()
         print(report.standardOutput, terminator: "")
         for line in report.standardErrorLines {
             LogSink.standardError.write(line, level: .error)

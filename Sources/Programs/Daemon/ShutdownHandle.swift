@@ -1,3 +1,5 @@
+import Glibc
+import Logging
 import Platform
 
 /// The server that a signal stops. Before it exists, a signal ends the process at once. With
@@ -12,6 +14,8 @@ final class ShutdownHandle: Sendable {
 
     func stop(by signal: Int32) {
         guard let stop = stopServer.closure else { StopSignals.die(by: signal) }
+        let name = signal == SIGINT ? "interrupt" : "terminated"
+        Logger(label: "etcdmain").notice("received \(name) signal, shutting down...")
         stop(signal)
     }
 }

@@ -110,8 +110,5 @@ struct StartupReservation {
     }
 
     /// The pause between two attempts.
-    static func rest() {
-        StopSignals.dieIfPending()
-        MachineClock.sleep(nanoseconds: 20_000_000)
-    }
+    static func rest() { MachineClock.sleep(nanoseconds: 20_000_000) }
 }

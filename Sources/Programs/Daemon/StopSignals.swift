@@ -1,14 +1,13 @@
 import Glibc
 import Logging
 import Platform
-import StorageIO
 
 /// Handles SIGTERM, SIGINT and SIGHUP.
 ///
 /// The first SIGTERM or SIGINT stops the server cleanly, a second one ends the process at once.
 /// SIGHUP reloads certificates. Without any it ends the process, as in etcd.
 ///
-/// All threads block the signals, and one thread of their own waits for them. After a clean stop
+/// All threads block the signals, and threads of their own wait for them. After a clean stop
 /// the process dies by the same signal, as in etcd, so that its parent sees the cause. Source:
 /// `reference/cli.md` §1.
 enum StopSignals {
@@ -22,8 +21,7 @@ enum StopSignals {
     static func block() {
         // A preloaded profiler keeps its handler.
         for number in ignored where handler(of: number) == nil { signal(number, SIG_IGN) }
-        var set = makeSet()
-        sigaddset(&set, SIGHUP)
+        var set = makeSet(of: signals + [SIGHUP])
         pthread_sigmask(SIG_BLOCK, &set, nil)
     }
 
@@ -45,18 +43,12 @@ enum StopSignals {
         return action.__sigaction_handler.sa_handler
     }
 
-    /// Gives SIGHUP its default effect, by way of the calling thread.
-    private static func unblockHangup() {
-        var set = sigset_t()
-        sigemptyset(&set)
-        sigaddset(&set, SIGHUP)
-        pthread_sigmask(SIG_UNBLOCK, &set, nil)
-    }
-
     /// Lets the next signal end the process, also while the calling thread is blocked.
     static func unblock() {
-        guard getpid() != 1 else { return }
-        for number in signals { signal(number, SIG_DFL) }
+        for number in signals {
+            // Process 1 gets only the signals that it handles.
+            if getpid() == 1 { signal(number) { _exit(128 + $0) } } else { signal(number, SIG_DFL) }
+        }
         var set = makeSet()
         pthread_sigmask(SIG_UNBLOCK, &set, nil)
     }
@@ -68,25 +60,33 @@ enum StopSignals {
         for signal in signals where sigismember(&pending, signal) == 1 { die(by: signal) }
     }
 
-    /// Calls `stop` once, on the signals' thread, with the first signal.
-    ///
-    /// - Parameter hangup: is called there for each SIGHUP. With nil, SIGHUP ends the process.
-    static func watch(
-        log: Logger, hangup: (@Sendable () -> Void)? = nil,
-        _ stop: @escaping @Sendable (Int32) -> Void
-    ) {
-        let watcher = Watcher(log: log, hangup: hangup, stop: stop)
-        var thread = pthread_t()
-        let context = Unmanaged.passRetained(watcher).toOpaque()
-        let status = pthread_create(
-            &thread, nil,
-            { context in
-                // passRetained above made the context, and this is its only use.
-                Unmanaged<Watcher>.fromOpaque(context!).takeRetainedValue().run()
-                return nil
-            }, context)
-        guard status == 0 else { ThreadFailure.end("for signals", code: status) }
-        pthread_detach(thread)
+    /// Calls `stop` once, on the signals' thread, with the first signal. Call this before the first
+    /// log line, which can block.
+    static func watch(_ stop: @escaping @Sendable (Int32) -> Void) {
+        WorkerThread(named: "kvd-signals") {
+            var (set, received) = (makeSet(), Int32(0))
+            sigwait(&set, &received)
+            unblock()
+            stop(received)
+            sigwait(&set, &received)
+            die(by: received)
+        }.detach()
+    }
+
+    /// Calls `reload` for each SIGHUP, on a thread of its own. With nil, SIGHUP ends the process.
+    static func watchHangup(log: Logger, _ reload: (@Sendable () -> Void)?) {
+        guard let reload else {
+            var set = makeSet(of: [SIGHUP])
+            pthread_sigmask(SIG_UNBLOCK, &set, nil)
+            return
+        }
+        WorkerThread(named: "kvd-hangup") {
+            var (set, received) = (makeSet(of: [SIGHUP]), Int32(0))
+            while sigwait(&set, &received) == 0 {
+                log.notice("received hangup signal, reading the certificate files again...")
+                reload()
+            }
+        }.detach()
     }
 
     /// Ends the process by `signal`. Process 1 of a container exits with 0, because signals do not
@@ -100,43 +100,10 @@ enum StopSignals {
         exit(128 + signal)
     }
 
-    private static func makeSet() -> sigset_t {
+    private static func makeSet(of signals: [Int32] = signals) -> sigset_t {
         var set = sigset_t()
         sigemptyset(&set)
         for signal in signals { sigaddset(&set, signal) }
         return set
-    }
-
-    private final class Watcher: Sendable {
-        private let log: Logger
-        private let hangup: (@Sendable () -> Void)?
-        private let stop: @Sendable (Int32) -> Void
-
-        init(
-            log: Logger, hangup: (@Sendable () -> Void)?,
-            stop: @escaping @Sendable (Int32) -> Void
-        ) {
-            (self.log, self.hangup, self.stop) = (log, hangup, stop)
-        }
-
-        func run() {
-            var set = makeSet()
-            if hangup != nil { sigaddset(&set, SIGHUP) } else { StopSignals.unblockHangup() }
-            var received: Int32 = 0
-            sigwait(&set, &received)
-            while received == SIGHUP {
-                log.notice("received hangup signal, reading the certificate files again...")
-                hangup?()
-                sigwait(&set, &received)
-            }
-            StopSignals.unblock()
-            let name = received == SIGINT ? "interrupt" : "terminated"
-            log.notice("received \(name) signal, shutting down...")
-            stop(received)
-            sigdelset(&set, SIGHUP)
-            var again: Int32 = 0
-            sigwait(&set, &again)
-            die(by: again)
-        }
     }
 }
