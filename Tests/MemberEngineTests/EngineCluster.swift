@@ -37,6 +37,8 @@ final class EngineCluster {
     var areLeadersOld = false
     /// Messages of these kinds get lost.
     var lostKinds: Set<Message.Kind> = []
+    /// The transfer of a file fails if this is true.
+    var isInterrupted: (OpenSnapshot<SimulatedStorage>) -> Bool = { _ in false }
     /// The members that act as an etcd 2.3, or nil if all are kvds.
     var etcds: Etcd23Models?
     /// Messages for which this is true wait in `delayed`.
@@ -205,7 +207,7 @@ final class EngineCluster {
         _ file: OpenSnapshot<SimulatedStorage>, with message: Message, from i: Int
     ) -> Bool {
         guard let to = ids.firstIndex(of: message.to), members[to].isRunning,
-            members[to].take(file), send([message], from: i)
+            !isInterrupted(file), members[to].take(file), send([message], from: i)
         else { return false }
         return true
     }

@@ -366,6 +366,28 @@ import Testing
         for _ in 0..<7 { try interrupt(at: 19) }
         #expect(!offer.isWorthRepeating)
     }
+
+    @Test func aLeaderKeepsItsFileWhileTransfersGetFurther() throws {
+        let (cluster, leader) = try startedWithShortLog()
+        let follower = (leader + 1) % 3
+        cluster.crash(follower)
+        fill(cluster, on: leader, 0..<200, bytes: 10)
+        // Nothing is committed from here on, so the file stays new enough.
+        cluster.crash((leader + 2) % 3)
+        var sent: [OpenSnapshot<SimulatedStorage>] = []
+        cluster.isInterrupted = { file in
+            let offset = min(sent.count, 19)
+            var byte: [UInt8] = [0]
+            _ = try? byte.withUnsafeMutableBytes { try file.read(into: $0, at: offset) }
+            sent.append(file)
+            return true
+        }
+        cluster.restart(follower)
+        try #require(cluster.tick(until: { sent.count > 27 }, limit: 1000))
+        // Twenty transfers get further, and seven do not.
+        let keptCount = sent.prefix { $0 === sent[0] }.count
+        #expect(keptCount == 27)
+    }
 }
 
 @Suite struct SnapshotPolicyTests {
