@@ -41,7 +41,7 @@ import Testing
         queue.add(ConfChange(id: 1, kind: .remove, member: MemberID(7)), isGuarded: true)
         for now in [0, Self.interval] { queue.proposed(now: now) }
         queue.refused(1, until: 5)
-        #expect(queue.firstGuarded?.mayBeInLog == true)
+        #expect(queue.first?.mayBeInLog == true)
     }
 
     @Test func aRefusedChangeIsRepeatedAfterThePendingOne() {

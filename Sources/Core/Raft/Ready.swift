@@ -28,8 +28,9 @@ extension Raft {
         public var snapshotsWanted: [SnapshotWanted] = []
         /// Followers that need entries from the owner's disk. See `Raft+CompactedEntries`.
         package var entriesWanted: [EntriesWanted] = []
-        /// Conf changes that this leader refused, because another one was pending. They will never
-        /// be applied, so tell their proposers. An empty entry took their place in the log.
+        /// Conf changes that this leader refused, because another one was pending, or because
+        /// they would leave learners without a voter. They will never be applied, so tell their
+        /// proposers. An empty entry took their place in the log.
         public var refusedConfChanges: [Entry] = []
         /// nil if unchanged.
         public var softState: SoftState?

@@ -426,11 +426,8 @@ extension Engine {
         } catch {
             return answer(ticket, change.kind, .failure(.membership(error)))
         }
-        let strandsLearners =
-            change.kind == .remove && membership.needsItsOnlyVoter
-            && membership.ids == [change.member]
-        let isGuarded = (configuration.refusesUnsafeReconfiguration && !isForced) || strandsLearners
-        if isGuarded, let error = quorumError(after: change) {
+        let isGuarded = configuration.refusesUnsafeReconfiguration && !isForced
+        if isGuarded || strandsLearners(change), let error = quorumError(after: change) {
             return answer(ticket, change.kind, .failure(error))
         }
         confChanges.add(change, id: proposals.nextID(for: owner, now: now), isGuarded: isGuarded)
@@ -448,7 +445,8 @@ extension Engine {
 
     /// Checks a queued change again, because the changes before it altered the membership.
     private func dropUnsafeChanges() {
-        while leader != .none, let due = confChanges.dueGuarded(applied: appliedIndex, now: now),
+        while leader != .none, let due = confChanges.due(applied: appliedIndex, now: now),
+            due.isGuarded || strandsLearners(due.change),
             let error = quorumError(after: due.change)
         {
             confChanges.removeAll { $0 == due.change.id }
@@ -459,6 +457,11 @@ extension Engine {
                 answer(ticket, kind, .failure(error))
             }
         }
+    }
+
+    /// Such a removal is refused even if it is forced.
+    private func strandsLearners(_ change: ConfChange) -> Bool {
+        change.kind == .remove && membership.needsItsOnlyVoter && membership.ids == [change.member]
     }
 
     private func quorumError(after change: ConfChange) -> MemberChangeError? {
@@ -1119,7 +1122,6 @@ extension Engine {
     private func updateMembership() {
         isMember = membership.enrolled(memberID) != nil
         raft.setLearners(membership.learners.map(\.id))
-        if membership.needsItsOnlyVoter { confChanges.guardRemovals(of: membership.ids[0]) }
     }
 
     private func compareAtStart(isFirst: Bool) {

@@ -141,7 +141,8 @@ struct StartingPoint<IO: FileStorage> {
     ) throws(RecoveryError) {
         let (history, log) = (state.history, verified.log)
         // A follower that had received the restore's source has only the entries around it. A
-        // restored cluster's first leader has a later term, and a forced start adds conf changes.
+        // restored cluster's first leader has a later term. A forced start adds only conf
+        // changes, because a restore has no learners.
         let hasOldEntries =
             log.hasSnapshotEntry || log.continuesSnapshotTerm
             || (log.hasEarlierEntries && hasNotBegun(history, in: directory))

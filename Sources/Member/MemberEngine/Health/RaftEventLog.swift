@@ -66,7 +66,10 @@ struct RaftEventLog {
         case .proposalsDropped(let count, let from, let reason):
             return (.debug, "dropped \(count) proposals from \(from): \(reason)")
         case .confChangeRefused(let index):
-            return (.warning, "refused a conf change that overlaps with the one at index \(index)")
+            let line =
+                "refused a conf change that overlaps with the one at index \(index), "
+                + "or that would leave learners without a voter"
+            return (.warning, line)
         case .removalPutOff(let rejoining):
             let line =
                 "postponed the removal of a member: too few could vote without it, until member "

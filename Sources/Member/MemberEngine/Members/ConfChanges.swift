@@ -60,15 +60,12 @@ struct ConfChanges {
         queue.add(change, isGuarded: isGuarded)
     }
 
-    mutating func guardRemovals(of member: MemberID) { queue.guardRemovals(of: member) }
-
-    /// Returns the change that `propose` would propose now, if it is guarded.
-    mutating func dueGuarded(applied: UInt64, now: Int64) -> (change: ConfChange, mayBeInLog: Bool)?
-    {
+    /// Returns the change that `propose` would propose now.
+    mutating func due(applied: UInt64, now: Int64) -> MemberChangeQueue.Queued? {
         guard queue.due(now: now, applied: applied, repeatInterval: repeatInterval) != nil else {
             return nil
         }
-        return queue.firstGuarded
+        return queue.first
     }
 
     /// Proposes the next change, if one is due and there is a leader.
@@ -77,7 +74,7 @@ struct ConfChanges {
             let entry = queue.due(now: now, applied: applied, repeatInterval: repeatInterval)
         else { return }
         handOver(before: entry, &raft)
-        let isGuarded = queue.firstGuarded != nil
+        let isGuarded = queue.first?.isGuarded == true
         // If Raft does not accept it, a later pump tries again.
         if (try? isGuarded ? raft.proposeForKnownVoters(entry) : raft.propose([entry])) != nil {
             queue.proposed(now: now)

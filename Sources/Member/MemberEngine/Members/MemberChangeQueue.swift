@@ -16,11 +16,10 @@ import RaftModel
 /// update makes way for the next change, and its client waits until it is applied or times out.
 struct MemberChangeQueue {
     private struct Change {
-        let id: UInt64
+        let change: ConfChange
         let entry: Entry
-        let isRepeatable: Bool
-        /// nil unless it is checked again when it is due.
-        var guarded: ConfChange?
+        /// Whether `--strict-reconfig-check` applies to it.
+        let isGuarded: Bool
         /// Monotonic nanoseconds, or nil if not proposed yet.
         var proposedAt: Int64?
         /// Set if it was refused: it can be proposed again when this index is applied.
@@ -28,6 +27,8 @@ struct MemberChangeQueue {
         /// Whether a copy before the last was not refused. It is why a leader refuses a repeat.
         var hasEarlierCopy = false
 
+        var id: UInt64 { change.id }
+        var isRepeatable: Bool { change.kind != .update }
         var mayBeInLog: Bool { hasEarlierCopy || (proposedAt != nil && refusedUntil == nil) }
     }
 
@@ -35,28 +36,16 @@ struct MemberChangeQueue {
 
     var isEmpty: Bool { changes.isEmpty }
 
-    /// The next change if it is guarded, and whether a leader may have accepted it already.
-    var firstGuarded: (change: ConfChange, mayBeInLog: Bool)? {
-        guard let first = changes.first, let change = first.guarded else { return nil }
-        return (change, first.mayBeInLog)
-    }
+    /// `mayBeInLog` says whether a leader may have accepted the change already.
+    typealias Queued = (change: ConfChange, isGuarded: Bool, mayBeInLog: Bool)
+
+    var first: Queued? { changes.first.map { ($0.change, $0.isGuarded, $0.mayBeInLog) } }
 
     mutating func add(_ change: ConfChange, isGuarded: Bool = false) {
         changes.append(
             Change(
-                id: change.id, entry: Entry(kind: .confChange, data: change.encoded()),
-                isRepeatable: change.kind != .update,
-                guarded: isGuarded && change.kind != .update ? change : nil))
-    }
-
-    /// Has the removals of `member` checked when they are due, even forced ones.
-    mutating func guardRemovals(of member: MemberID) {
-        for i in changes.indices {
-            guard let change = try? ConfChange.decode(changes[i].entry.data),
-                change.kind == .remove, change.member == member
-            else { continue }
-            changes[i].guarded = change
-        }
+                change: change, entry: Entry(kind: .confChange, data: change.encoded()),
+                isGuarded: isGuarded && change.kind != .update))
     }
 
     /// Returns the change to propose now, or nil. Call `proposed` if Raft accepts it.
