@@ -68,8 +68,8 @@ enum StopSignals {
             sigwait(&set, &received)
             unblock()
             stop(received)
-            sigwait(&set, &received)
-            die(by: received)
+            // The next signal ends the process by way of this thread.
+            while true { pause() }
         }.detach()
     }
 
