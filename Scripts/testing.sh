@@ -11,10 +11,10 @@ skipped=$(mktemp)
 postponed=$(mktemp)
 # What Swift Testing has recorded of the last group, as lines of JSON.
 events=$(mktemp)
-# The process group of start_job, which ends with this script, and the folder of its output.
-job= job_folder=
-trap '[ -z "$job" ] || kill -- "-$job" 2>/dev/null || true
-    rm -rf "$log" "$failures" "$skipped" "$postponed" "$events" "$job_folder"' EXIT
+# The process groups of start_job, which end with this script, and the folders of their output.
+job_groups=() job_folders=()
+trap 'kill -- "${job_groups[@]/#/-}" 2>/dev/null || true
+    rm -rf "$log" "$failures" "$skipped" "$postponed" "$events" "${job_folders[@]}"' EXIT
 
 # Set by `under`: the words before the command of the tests, and their description.
 conditions=()
@@ -77,6 +77,9 @@ offer_etcd3() {
     [ -n "${ETCD3_BIN:-}" ] || ETCD3_BIN=$(install_etcd35) || return 0
     export ETCD3_BIN
 }
+
+# For the test of a backup into a mounted bucket.
+offer_rclone() { apt_install rclone fuse3 || say "skipped: rclone could not be installed"; }
 
 # expand_folder FILTER: if its first word NAMETests is no target but a target's folder NAME, sets `filter` to
 # the suites in that folder, and tells Package.swift to build only their target. Fails otherwise.
@@ -145,10 +148,11 @@ prepare_tests() {
 
 # run_groups_with_release [FUNCTION]: runs all groups, and builds the server that ships meanwhile. kvctl stays a
 # debug build, because its release takes as long as half of the server's. The tests of kvd itself mostly wait, so
-# the simulation and the function get the processor time that they leave.
+# two groups run at once, and the simulation and the function get the processor time that they leave.
 #
 #     background                  │ the release │                      │ simulation, FUNCTION
-#     tests      servers, sockets │ parts       │ quick v3 & processes │ the other tests of kvd itself
+#                                 │             │                      │ tools                 │
+#     tests      servers, sockets │ parts       │ quick v3 & processes │ v3, processes, limits │ the others
 #
 # The quick tests of servers, sockets, v3 and processes have a user's time limits, so nothing runs beside them.
 run_groups_with_release() {
@@ -164,8 +168,14 @@ run_groups_with_release() {
     ln -s "$programs"/{kvctl,kvd-{abuse,bench,chaos,fuzz,sim,soak}} "$root"/.build/release/{kvd,kvd-dump} "$folder"
     conditions+=(env "KVD_BIN_DIR=$folder")
     for group in v3 processes; do run_quick_part "$group"; done
+    offer_etcd3
+    # A job could not ask for sudo's password.
+    offer_rclone
     start_job run_in_spare_time "$@"
-    for group in "${all_groups[@]:4}"; do patiently run_rest "$group"; done
+    start_job patiently run_groups tools
+    for group in v3 processes limits; do patiently run_rest "$group"; done
+    finish_job
+    patiently run_groups "${all_groups[@]:8}"
     finish_job
 }
 
@@ -181,20 +191,22 @@ lower_priority() { renice -n 10 -p "$BASHPID" >/dev/null || true; }
 
 # start_job COMMAND...: runs a function of this file in the background, and keeps its output for finish_job.
 start_job() {
-    job_folder=$(mktemp -d)
+    local folder
+    folder=$(mktemp -d)
+    job_folders+=("$folder")
     # Without its own process group, the job would ignore Ctrl-C, and so would the programs under test.
     set -m
-    (log=$job_folder/log events=$job_folder/events "$@") </dev/null >"$job_folder/report" 2>&1 &
-    job=$!
+    (log=$folder/log events=$folder/events "$@") </dev/null >"$folder/report" 2>&1 &
+    job_groups+=($!)
     set +m
 }
 
-# Waits for the job, and shows its output. Notes a failure if it has ended early.
+# Waits for the newest job, and shows its output. Notes a failure if it has ended early.
 finish_job() {
-    wait "$job" || echo "the work in the background, with status $?" >>"$failures"
-    job=
-    cat "$job_folder/report" >&2
-    rm -rf "$job_folder"
+    wait "${job_groups[-1]}" || echo "the work in the background, with status $?" >>"$failures"
+    cat "${job_folders[-1]}/report" >&2
+    rm -rf "${job_folders[-1]}"
+    unset 'job_groups[-1]' 'job_folders[-1]'
 }
 
 # patiently COMMAND...: runs a function of this file with the deadlines of the tests that are not quick.
@@ -222,7 +234,6 @@ run_rest() {
         0) return ;;
     esac
     [ -n "${rest_filter[$1]}" ] || fail "Swift Testing has not recorded which tests of the group $1 it has skipped"
-    [ "$1" != v3 ] || offer_etcd3
     run_tests "running the long tests of ${group_text[$1]}" --filter "^(${rest_filter[$1]})"
     require_test_count "$1" "${rest_count[$1]}"
 }
@@ -278,7 +289,7 @@ run_groups() {
         [ -z "${group_skip[$group]:-}" ] || words+=(--skip "${group_skip[$group]}")
         [ "$group" != faults ] || words+=(--no-parallel)
         [ "$group" != ui ] || apt_install chromium || say "skipped: chromium could not be installed"
-        [ "$group" != tools ] || apt_install rclone fuse3 || say "skipped: rclone could not be installed"
+        [ "$group" != tools ] || offer_rclone
         [[ $group != v3 || " ${conditions[*]} " = *" KVD_QUICK=1 "* ]] || offer_etcd3
         run_tests "running the tests of ${group_text[$group]}" "${words[@]}"
         grep -a '^differential:' "$log" >&2 || true
