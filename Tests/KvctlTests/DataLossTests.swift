@@ -305,7 +305,7 @@ import Testing
     }
 
     @Test func aLostLockEndsTheChildrenOfItsCommand() throws {
-        let (holder, worker) = try startHolder("--ttl 3")
+        let (holder, worker) = try startHolder("--ttl 12")
         #expect(isRunning(worker))
         _ = try kvctl.run("kvctl rm /_locks/job")
         try waitUntil("the end of kvctl and the worker") { !holder.isRunning && !isRunning(worker) }

@@ -59,7 +59,7 @@ import Testing
         func output(_ line: String) throws -> [String] { try session.run(Self.plain + line) }
         #expect(
             try output(
-                "e -w simple put k 3; e --no-sync set put 2; e get put 2>/dev/null; "
+                "e -w simple put k 3; e --no-sync --timeout 1m set put 2; e get put 2>/dev/null; "
                     + "ETCDCTL_API=3 e get k; e auth status | head -1"
             )
                 == ["1|OK", "1|2", "1|2", "1|k", "1|3", "1|Authentication Status: false"])

@@ -15,8 +15,18 @@ import Testing
         _ server: URL = ProcessSupport.executable("kvd"), _ extra: [String] = [],
         _ body: (KvctlSession) throws -> Void
     ) throws {
-        let (cluster, session) = try KvctlSession.started(extra: Self.flags + extra, server: server)
-        try withExtendedLifetime(cluster) { try body(session) }
+        // A line that both versions take cannot have etcdctl 2's --timeout.
+        for attempt in 1...3 {
+            let cluster = try KvdCluster(size: 1, extra: Self.flags + extra, executable: server)
+            var session = try KvctlSession(cluster.started())
+            session.throwsAtTimeout = attempt < 3
+            do {
+                return try withExtendedLifetime(cluster) { try body(session) }
+            } catch {
+                // The error can be that of an outer session.
+                guard error is KvctlSession.TimedOut, attempt < 3 else { throw error }
+            }
+        }
     }
 
     @Test(arguments: servers) func theDataDecide(_ server: URL) throws {

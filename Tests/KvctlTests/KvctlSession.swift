@@ -10,6 +10,10 @@ struct KvctlSession {
 
     let endpoints: String
     let folder: TemporaryDirectory
+    /// Whether `run` throws `TimedOut` if etcdctl 2 got no answer.
+    var throwsAtTimeout = false
+
+    struct TimedOut: Error {}
 
     init(_ cluster: KvdCluster) throws {
         endpoints = cluster.clientPorts.map { "http://127.0.0.1:\($0)" }.joined(separator: ",")
@@ -36,12 +40,33 @@ struct KvctlSession {
         return try bash(line).start(output: .file(output), errors: .file(errors))
     }
 
+    /// As `start`, for a command with a short timeout. Starts it again if it ends before `isUp`.
+    func start(_ line: String, name: String, until isUp: () -> Bool) throws -> ChildProcess {
+        var process = try start(line, name: name)
+        try waitUntil("\(line)\n\(read("\(name).err"))", within: .seconds(60)) {
+            let hasEnded = !process.isRunning
+            if isUp() { return true }
+            guard hasEnded else { return false }
+            try #require(
+                (process.status?.code ?? 0) < 128, "\(line) crashed\n\(read("\(name).err"))")
+            process = try start(line, name: name)
+            return false
+        }
+        return process
+    }
+
     func read(_ file: String) -> String {
         (try? String(contentsOfFile: folder.path(file), encoding: .utf8)) ?? ""
     }
 
     func run(_ line: String) throws -> Invocation.Outcome {
-        try bash(line).run(separatingErrors: true, within: .seconds(60 * Patience.factor))
+        let result = try bash(line).run(
+            separatingErrors: true, within: .seconds(60 * Patience.factor))
+        let signs = ["cluster is unavailable", "exceeded header timeout", "deadline exceeded"]
+        if throwsAtTimeout, signs.contains(where: { result.errors.contains($0) }) {
+            throw TimedOut()
+        }
+        return result
     }
 
     /// Checks the standard output and the exit code, and that the errors contain a text.

@@ -121,8 +121,8 @@ import Testing
 
     @Test func aLockIsLostAtItsExpirationWhileTheMemberStandsStill() throws {
         let holder = try kvctl.start(
-            "kvctl lock --ttl 3 deploy sh -c 'echo begun; sleep 9; echo went on'", name: "holder")
-        try waitUntil("the lock") { !kvctl.read("holder.out").isEmpty }
+            "kvctl lock --ttl 3 deploy sh -c 'echo begun; sleep 12; echo went on'", name: "holder"
+        ) { !kvctl.read("holder.out").isEmpty }
         cluster.members[0]?.kill(SIGSTOP)
         defer { cluster.members[0]?.kill(SIGCONT) }
         try waitUntil("the end of the command") { !holder.isRunning }

@@ -23,9 +23,9 @@ import Testing
     }
 
     private func follow(_ arguments: String) throws -> ChildProcess {
-        let mirror = try kvctl.start("exec kvctl mirror \(arguments)", name: "mirror")
-        try waitUntil("the mirror follows") { kvctl.read("mirror.err").contains("following") }
-        return mirror
+        try kvctl.start("exec kvctl mirror \(arguments)", name: "mirror") {
+            kvctl.read("mirror.err").contains("following")
+        }
     }
 
     private func isInEtcd3(_ key: String, _ target: KvdCluster) throws -> Bool {

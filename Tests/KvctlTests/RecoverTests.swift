@@ -15,7 +15,8 @@ import Testing
             (try? cluster.client(1).request("GET", "/v2/status"))?.status == 200
         }
         let recover = "kvctl recover \(cluster.folder.path("m1.etcd"))"
-        let plan = try kvctl.run("\(recover) \(cluster.folder.path("m3.etcd")) --dry-run")
+        let plan = try kvctl.run(
+            "\(recover) \(cluster.folder.path("m3.etcd")) --dry-run --timeout 60")
         #expect(plan.output.contains("No acknowledged write is missing"), "\(plan)")
         cluster.killNine(1)
         try cluster.start(0)
@@ -37,14 +38,15 @@ import Testing
         try kvctl.expect(recover, "", status: 1, errors: "stop this member first")
         cluster.members[0]?.stop(SIGTERM)
         cluster.killNine(0)
-        #expect(try kvctl.run(recover).errors.contains("the quorum is not lost"))
+        #expect(try kvctl.run("\(recover) --timeout 60").errors.contains("the quorum is not lost"))
         // With only a quorum left, the second member has the write.
         cluster.killNine(4)
         try cluster.waitReady()
         try kvctl.expect("kvctl set --api 3 /a late", "")
         for member in [2, 3] { cluster.killNine(member) }
         #expect(
-            try kvctl.run("\(recover) -y").errors.contains("m2 has writes that these files lack"))
+            try kvctl.run("\(recover) -y --timeout 60").errors.contains(
+                "m2 has writes that these files lack"))
 
         cluster.killNine(1)
         let all = try kvctl.run("\(recover) \(dirs[1]) \(dirs[4]) --dry-run").output

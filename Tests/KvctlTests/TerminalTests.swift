@@ -70,9 +70,17 @@ import Testing
             """
         }
         let option = "-e \(kvctl.endpoints)"
-        try kvctl.expect(
-            complete("kvctl \(option) get /a", "/a"), "/app/\n/app/$(touch ran)\n/app/b:c\n")
-        try kvctl.expect(complete("kvctl rm \(option) app/b:", ""), "c\n")
+        // Completion gives up after two seconds.
+        for (line, word, keys) in [
+            ("kvctl \(option) get /a", "/a", "/app/\n/app/$(touch ran)\n/app/b:c\n"),
+            ("kvctl rm \(option) app/b:", "", "c\n"),
+        ] {
+            try waitUntil("the keys for \(line)") {
+                let result = try kvctl.run(complete(line, word))
+                try #require(result.status == 0, "\(result)")
+                return result.output == keys
+            }
+        }
         try kvctl.expect(complete("kvctl mirr", "mirr"), "mirror\n")
     }
 
@@ -94,7 +102,8 @@ import Testing
         try kvctl.write(
             "lock -u root:typed-in-the-shell /l -- sh -c '\(look)'\nexit\n", to: "typed")
         _ = try kvctl.run("script -qec 'kvctl -e \(kvctl.endpoints)' /dev/null <typed")
-        try kvctl.expect("cat seen variables >all && ! grep -a in-the-shell all", "")
+        try kvctl.expect(
+            "grep -aq kvctl seen && cat seen variables >all && ! grep -a 'in-the-shel[l]' all", "")
     }
 
     @Test(arguments: [

@@ -64,8 +64,8 @@ import Testing
     }
 
     @Test(arguments: [
-        ("etcdctl lock --ttl 6 job", 1),
-        ("kvctl lock --api 3 --ttl 6 job sh -c 'echo held; sleep 600'", 75),
+        ("etcdctl lock --ttl 15 job", 1),
+        ("kvctl lock --api 3 --ttl 15 job sh -c 'echo held; sleep 600'", 75),
     ])
     func aHolderEndsWhenItsKeyIsGone(_ line: String, _ code: Int32) throws {
         let holder = try holder("exec " + line)

@@ -34,9 +34,10 @@ import Testing
             + "--other-user m:pw --timeout 2"
         try kvctl.expect(
             "head -c 1700000 /dev/zero | tr '\\0' x | kvctl set /big; kvctl set /a 1", "")
-        let mirror = try kvctl.start("exec kvctl mirror \(to)", name: "mirror")
+        let mirror = try kvctl.start("exec kvctl mirror \(to)", name: "mirror") {
+            kvctl.read("mirror.err").contains("following")
+        }
         defer { mirror.stop() }
-        try waitUntil("the copy") { kvctl.read("mirror.err").contains("following") }
         #expect(kvctl.read("mirror.err").contains("/big is not copied"))
         try there.expect("kvctl --api 3 -u root:pw role revoke m --write '*'", "")
         try kvctl.expect("kvctl set /\u{E9} 1; kvctl set /e\u{301} 2", "")

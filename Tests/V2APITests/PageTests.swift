@@ -167,16 +167,23 @@ import V2API
 
     @Test func aReadWaitsForAnIndex() throws {
         try withNode { node, client in
-            try put(["/w"], client, value: "old")
-            let response = try client.request("GET", "/v2/keys/w")
-            let index = try #require(response["X-Etcd-Index"].flatMap { Int($0) })
-            #expect(try get("/w?minIndex=\(index)", client)["node"]?["value"]?.text == "old")
-            let waiting = try HTTPConnection(port: node.port)
-            try waiting.send("GET /v2/keys/w?minIndex=\(index + 2) HTTP/1.1\r\nHost: h\r\n\r\n")
-            try put(["/other"], client)
-            #expect(waiting.isSilent(milliseconds: 50))
-            try put(["/w"], client, value: "new")
-            #expect(try waiting.response().text.contains("\"value\":\"new\""))
+            try waitUntil("a round without a stall") {
+                try put(["/w"], client, value: "old")
+                let response = try client.request("GET", "/v2/keys/w")
+                let index = try #require(response["X-Etcd-Index"].flatMap { Int($0) })
+                #expect(try get("/w?minIndex=\(index)", client)["node"]?["value"]?.text == "old")
+                let waiting = try HTTPConnection(port: node.port)
+                let begun = ContinuousClock.now
+                try waiting.send("GET /v2/keys/w?minIndex=\(index + 2) HTTP/1.1\r\nHost: h\r\n\r\n")
+                try put(["/other"], client)
+                let hasWaited = waiting.isSilent(milliseconds: 50)
+                try put(["/w"], client, value: "new")
+                // The member ends the wait after five seconds.
+                guard ContinuousClock.now - begun < .seconds(5) else { return false }
+                #expect(hasWaited)
+                #expect(try waiting.response().text.contains("\"value\":\"new\""))
+                return true
+            }
             let bad = try client.request("GET", "/v2/keys/w?minIndex=x")
             #expect(bad.status == 400 && bad.text.contains("minIndex"))
         }

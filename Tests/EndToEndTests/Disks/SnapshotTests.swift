@@ -206,6 +206,7 @@ import Testing
         // The stopped member may have been the leader.
         try cluster.members[2]?.waitReady()
         try put(cluster, on: 2, 300..<320)
+        try waitLevel(cluster, 0, with: 2)
         try check(cluster, on: 0, 300..<320)
         // The next start needs no flag.
         cluster.killNine(2)

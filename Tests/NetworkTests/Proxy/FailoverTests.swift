@@ -46,6 +46,8 @@ import Testing
         let proxy = try await TestProxy.start([full.url, FakeMember.answering("here").url])
         for _ in 1...3 { #expect(try await proxy.get(path).hasPrefix("HTTP/1.1 500")) }
         try await proxy.stop()
+        // The fixture is more patient than a real proxy.
+        #expect(ProxyConfiguration(seeds: []).patienceMin == .milliseconds(900))
     }
 
     @Test(arguments: ["/v2/keys/a", "/v3/kv/range"])

@@ -32,7 +32,15 @@ import Testing
     /// - Parameter refusal: words of the server's log, or nil if it has to answer.
     private func expect(_ refusal: String?, from own: TLSFiles, to caller: TLSFiles) async throws {
         let server = try await SecureServer(own)
-        let answer = try await call(server.url, with: caller)
+        let begun = ContinuousClock.now
+        var answer = try await call(server.url, with: caller)
+        if refusal == nil, answer != "ok", ContinuousClock.now - begun >= .seconds(4) {
+            // A lookup that takes over four seconds serves only the next call.
+            try await Poll.until("the admission:\n\(server.log.text)") {
+                answer = try await call(server.url, with: caller)
+                return answer == "ok"
+            }
+        }
         #expect((answer == "ok") == (refusal == nil), "\(answer)\n\(server.log.text)")
         if let refusal, answer != "ok" {
             try await Poll.until("\(refusal) in:\n\(server.log.text)") {
