@@ -142,7 +142,7 @@ struct ForeignHostTests {
         """,
         """
         unshare --pid --fork --kill-child --mount-proc kvd $out 2>&3 &
-        logged 'ready to serve'; pid=$(cat /proc/$!/task/$!/children); fill; ends TERM
+        logged 'ready to serve'; pid=$(cat /proc/$!/task/$!/children); fill; ends TERM; wait $!
         """,
     ])
     func aBlockedLogSwallowsNoSignal(script: String) throws {

@@ -44,11 +44,10 @@ enum StopSignals {
     }
 
     /// Lets the next signal end the process, also while the calling thread is blocked.
-    static func unblock() {
-        for number in signals {
-            // Process 1 gets only the signals that it handles.
-            if getpid() == 1 { signal(number) { _exit(128 + $0) } } else { signal(number, SIG_DFL) }
-        }
+    ///
+    /// - Parameter handler: ends process 1, which gets only the signals that it handles.
+    static func unblock(asProcess1 handler: sig_t = { _exit(128 + $0) }) {
+        for number in signals { signal(number, getpid() == 1 ? handler : SIG_DFL) }
         var set = makeSet()
         pthread_sigmask(SIG_UNBLOCK, &set, nil)
     }
@@ -66,7 +65,8 @@ enum StopSignals {
         WorkerThread(named: "kvd-signals") {
             var (set, received) = (makeSet(), Int32(0))
             sigwait(&set, &received)
-            unblock()
+            // Process 1 ends with the same status as in `die`.
+            unblock(asProcess1: { _ in _exit(0) })
             stop(received)
             // The next signal ends the process by way of this thread.
             while true { pause() }
