@@ -37,6 +37,10 @@ package protocol MemorySource {
 
 /// The memory of this process.
 package struct ProcessMemory: MemorySource {
+    private static let path = "/proc/self/statm"
+    /// Stays open, because writes on open connections go on while no descriptor is free.
+    private static let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+
     package init() {}
 
     package var nanoseconds: Int64 { MachineClock.monotonicNanoseconds }
@@ -46,7 +50,8 @@ package struct ProcessMemory: MemorySource {
 
     /// Returns the seven columns of `/proc/self/statm` in bytes.
     static func sizes() -> [Int]? {
-        let words = KernelFile.read("/proc/self/statm")?.split { $0.isWhitespace } ?? []
+        let text = descriptor >= 0 ? KernelFile.read(descriptor) : KernelFile.read(path)
+        let words = text?.split { $0.isWhitespace } ?? []
         let pages = words.compactMap { Int($0) }
         return pages.count < 7 ? nil : pages.map { $0 * Int(getpagesize()) }
     }

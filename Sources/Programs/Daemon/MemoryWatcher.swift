@@ -64,6 +64,8 @@ private struct MemorySampler {
 
     init(flag: Int?) {
         self.flag = flag
+        // This opens its file, in case a limit is set later.
+        _ = ProcessMemory().residentBytes()
         limit = .ofServer(flag: flag)
         if limit != nil { writeLimit() }
         guard let flag, let ofGroup = group.memoryLimit(), flag > ofGroup else { return }
