@@ -322,6 +322,22 @@ import Testing
                 == LogFixture.entries(1...harness.submitted, term: 1, bytes: 700))
     }
 
+    /// A file system may allocate only at the sync. No data depend on that of an empty segment.
+    @Test func waitsForSpaceIfANewSegmentCannotBeSynced() throws {
+        let fixture = try fixture()
+        let wal = try fixture.create()
+        fixture.storage.inject(
+            StorageFault(.sync, on: ".tmp", nth: 1, repeats: true, .fail(ENOSPC)))
+        let harness = Harness(wal)
+        for _ in 0..<40 { harness.submit() }
+        #expect(harness.calls.wait { harness.isFull || !harness.calls.failures.isEmpty })
+        fixture.storage.removeFaults()
+        #expect(harness.calls.wait { harness.durable == 40 || !harness.calls.failures.isEmpty })
+        harness.writer.stop()
+        #expect(harness.calls.failures == [])
+        #expect(try fixture.read().entries == LogFixture.entries(1...40, term: 1, bytes: 700))
+    }
+
     /// Nothing can be created in the directory. That is reported once, and does not matter while
     /// the segment has room.
     @Test func failedPreparationsWait() throws {

@@ -143,7 +143,10 @@ extension WAL {
             do throws(StorageError) { return try preparation.run() } catch {
                 if case .recycled = preparation.source { continue }
                 if error.isOutOfSpace, let reserve = try takeReserve(error) { return reserve }
-                guard mayWaitForSpace(error) else { throw close(error) }
+                // The file is removed and held no data, so its sync counts as its allocation.
+                var cause = error
+                if cause.operation == .sync { cause.operation = .preallocate }
+                guard mayWaitForSpace(cause) else { throw close(error) }
             }
         }
     }
