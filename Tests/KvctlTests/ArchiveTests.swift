@@ -179,7 +179,11 @@ import Testing
         #expect(try !cluster.client(0).request("GET", "/debug/vars").text.contains("S3CRET"))
     }
 
-    @Test(arguments: [("gzip < %p > %p.gz", "is not run"), ("rm %p", "removes the files")])
+    /// The directory makes the first attempt to put a file back fail.
+    @Test(arguments: [
+        ("gzip < %p > %p.gz", "is not run"), ("rm %p", "removes the files"),
+        (#"sh -c 'rm "$0"; mkdir "$0.tmp"' %p"#, "removes the files"),
+    ])
     func aCommandDestroysNoLocalFile(command: String, problem: String) throws {
         let place = try TemporaryDirectory()
         let (cluster, kvctl) = try member(in: place.path, command: command, problem: problem)

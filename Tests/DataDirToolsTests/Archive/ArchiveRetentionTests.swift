@@ -109,6 +109,16 @@ import V3Store
         #expect(try site.storage.list(site.path).count == (token == "test" ? 2 : 1))
     }
 
+    @Test func aParentStaysWhileItsOtherChildCannotBeRead() throws {
+        try ArchivingMember(site, name: 1).run(1...2)
+        let (drill, restored) = (try site.restore { $0.token = "test" }, try site.restore())
+        let other = try ArchivingMember(site, name: 3, from: drill).run(5...6)
+        let name = try other.folder.name
+        site.storage.inject(StorageFault(.list, on: name, nth: 1, repeats: true, .fail(5)))
+        try pruning(ArchivingMember(site, name: 2, from: restored)).run(11...25)
+        #expect(try site.storage.list(site.path).count == 3)
+    }
+
     /// Only a log names a history without a load. This snapshot fits before the parent's files.
     @Test func aFolderWithoutALogStays() throws {
         let stranger = try ArchivingMember(site, name: 7).run(1...1, value: "b")

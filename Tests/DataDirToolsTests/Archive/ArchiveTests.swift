@@ -19,6 +19,17 @@ import V3Store
 
     private func at(_ second: Double) -> RestorePoint { .time(time(second: second)) }
 
+    @Test(arguments: [".klog", ".wal"], 1...3)
+    func oneFailedReadAtARestartLeavesNoGap(suffix: String, nth: Int) throws {
+        let member = try ArchivingMember(site, name: 1).run(1...2).run(3...4, archives: false)
+        member.stop()
+        site.storage.inject(StorageFault(.open, on: suffix, nth: nth, .fail(24)))
+        try? member.round(at: 4)
+        site.storage.removeFaults()
+        try member.run(5...5)
+        #expect(try site.state(.index(12)).contentHash == member.hashes[12])
+    }
+
     @Test func everyIndexIsRestoredFromTheArchiveAlone() throws {
         try member.run(1...5).run(6...8, archives: false)
         // The next run fetches what the last one had not archived. Its command gets a snapshot.

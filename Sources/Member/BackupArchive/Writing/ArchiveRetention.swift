@@ -19,10 +19,7 @@ struct ArchiveRetention<IO: FileStorage> {
     func prune(
         before cutoff: Int64, of history: ClusterHistory, writing current: String?
     ) throws(BackupError) -> Int {
-        // A server has no memory to spare for the snapshots of other folders.
-        let all = try ArchiveFolder.all(in: archive, storage).compactMap {
-            try? FolderContents($0, loadingWithin: nil)
-        }
+        let (all, hasUnreadFolder) = try readFolders()
         let tree = HistoryTree(all)
         let newest =
             all.first { $0.folder.name == current }
@@ -33,7 +30,9 @@ struct ArchiveRetention<IO: FileStorage> {
             // The last log names the folder's history.
             let label = own.files.last { $0.kind == .log }
             let old = own.files.prefix { $0.end != base.end }.filter { $0 != label }
-            let others = replaced(by: own, in: line, tree).filter {
+            // An unread folder may show that an ancestor went on, or has another child.
+            let ancestors = hasUnreadFolder ? [] : supersededFolders(before: line, tree)
+            let others = (predecessors(of: own, in: line) + ancestors).filter {
                 $0.folder.name != current && $0.end.time < cutoff && sent($0) == $0.files
                     && $0.isLabelled && !$0.folder.isLocked
             }
@@ -50,6 +49,23 @@ struct ArchiveRetention<IO: FileStorage> {
         return 0
     }
 
+    private func readFolders() throws(BackupError) -> ([FolderContents<IO>], hasUnread: Bool) {
+        var (all, hasUnread) = ([FolderContents<IO>](), false)
+        for folder in try ArchiveFolder.all(in: archive, storage) {
+            do throws(BackupError) {
+                // A server has no memory to spare for the snapshots of other folders.
+                guard let found = try FolderContents(folder, loadingWithin: nil) else { continue }
+                all.append(found)
+                if !found.isLabelled, found.files.contains(where: { $0.kind == .log }) {
+                    hasUnread = true
+                }
+            } catch {
+                hasUnread = true
+            }
+        }
+        return (all, hasUnread)
+    }
+
     /// Returns the snapshot from which the cutoff is restored.
     private func base(of contents: FolderContents<IO>, _ cutoff: Int64) -> ArchiveFile? {
         sent(contents).last { $0.kind == .snapshot && $0.end.time <= cutoff }
@@ -62,16 +78,22 @@ struct ArchiveRetention<IO: FileStorage> {
         return Array(contents.files.prefix { ($0.kind == .log ? logs : snapshots).covers($0) })
     }
 
-    /// Returns the folders that are known to lead to `own`, or to have been given up for it.
-    private func replaced(
-        by own: FolderContents<IO>, in line: ArchivedHistory<IO>, _ tree: HistoryTree<IO>
+    /// Returns the folders that are known to lead to `own`.
+    private func predecessors(
+        of own: FolderContents<IO>, in line: ArchivedHistory<IO>
     ) -> [FolderContents<IO>] {
         // A name is no proof, because a copy of a data dir has it, too.
-        var found = line.folders.filter {
+        line.folders.filter {
             $0.folder.name != own.folder.name && $0.end.index <= own.end.index
                 && $0.kinship(with: own) == .proven
         }
-        var child = line
+    }
+
+    /// Returns the folders of the histories that were given up for `line`.
+    private func supersededFolders(
+        before line: ArchivedHistory<IO>, _ tree: HistoryTree<IO>
+    ) -> [FolderContents<IO>] {
+        var (found, child) = ([FolderContents<IO>](), line)
         for parent in tree.ancestors(of: line) {
             // A restore with other ids can be a test, whose source is only down for a while.
             let isSuccessor = child.cluster == parent.cluster || child.history.origin == .recovered

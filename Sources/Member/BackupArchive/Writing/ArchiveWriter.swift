@@ -175,7 +175,9 @@ final class ArchiveWriter<IO: FileStorage> {
             guard let contents = try FolderContents(folder, loadingWithin: nil),
                 contents.history.mayBe(mark.history)
             else { continue }
-            let continues = log(upTo: mark).continues(contents)
+            // One failed read must not leave the entries since the folder's end unarchived.
+            let log = log(upTo: mark)
+            let continues = log.continues(contents) ?? log.continues(contents)
             label.departedIndex =
                 continues == false ? contents.end.index : contents.label.departedIndex
             if continues == true { try resume(contents) }

@@ -77,18 +77,22 @@ final class ArchiveSender: Sendable {
                     log.notice("--wal-archive-command works again")
                 }
             } catch {
-                let failure = error as? ArchiveCommand.Failure ?? .init(summary: "\(error)")
-                let isFirst = queue.withLock { queue in
-                    queue.failureCount += 1
-                    return exchange(&queue.failure, with: failure.summary) == nil
-                        && !queue.isStopping
-                }
-                let detail = failure.detail.isEmpty ? "" : ": \(failure.detail)"
-                if isFirst { log.error("\(failure.summary)\(detail). It will be retried") }
+                report(error)
                 pause = min(.seconds(10), max(.milliseconds(250), pause * 2))
                 _ = queue.wait(upTo: pause, orElse: false) { $0.isStopping ? true : nil }
             }
         }
+    }
+
+    private func report(_ error: any Error) {
+        let failure = error as? ArchiveCommand.Failure ?? .init(summary: "\(error)")
+        let isFirst = queue.withLock { queue in
+            queue.failureCount += 1
+            return exchange(&queue.failure, with: failure.summary) == nil
+                && !queue.isStopping
+        }
+        let detail = failure.detail.isEmpty ? "" : ": \(failure.detail)"
+        if isFirst { log.error("\(failure.summary)\(detail). It will be retried") }
     }
 
     /// Waits. Returns false at the stop.
@@ -110,7 +114,7 @@ final class ArchiveSender: Sendable {
         }
         let bytes = try original.sizeBytes()
         let outcome = Result { try command.run(path: path, name: item.name, bytes: bytes) }
-        let wasRemoved = try item.folder.putBack(item.file, from: original)
+        let wasRemoved = try putBack(item, from: original, isSent: (try? outcome.get()) != nil)
         queue.withLock { $0.removesFiles = wasRemoved }
         try outcome.get()
         try item.folder.noteSent(item.file)
@@ -118,6 +122,23 @@ final class ArchiveSender: Sendable {
             queue.items.removeFirst()
             guard queue.items.isEmpty, !queue.needsListing else { return }
             queue.waitingSince = nil
+        }
+    }
+
+    /// Retries, because `original` can be the only copy. A sent file holds the others up only for
+    /// a while.
+    private func putBack(
+        _ item: Item, from original: PosixStorage.File, isSent: Bool
+    ) throws(BackupError) -> Bool {
+        let deadline = ContinuousClock.now + .seconds(10)
+        while true {
+            do { return try item.folder.putBack(item.file, from: original) } catch {
+                report(error)
+                guard !isSent || .now < deadline,
+                    (try? PosixStorage().kind(of: item.folder.path)) != nil,
+                    !queue.wait(upTo: .seconds(1), orElse: false, { $0.isStopping ? true : nil })
+                else { throw error }
+            }
         }
     }
 

@@ -44,6 +44,9 @@ final class Archiver: Sendable {
         init(_ rounds: Rounds) { self.rounds = rounds }
     }
 
+    /// A file that cannot be opened for a moment would look lost, and leave a gap.
+    private static let storage = PosixStorage(descriptorWait: DescriptorWait.goesOn)
+
     private let own: Own
     private let rounds = SerialWorker(named: "kvd-archive", .usual)
     private let snapshots = SerialWorker(named: "kvd-archive-snp", .background)
@@ -57,7 +60,7 @@ final class Archiver: Sendable {
             Rounds(
                 settings.directory, walPath: walPath, of: owner,
                 retention: settings.retention?.inNanoseconds, isSent: settings.command != nil,
-                storage: PosixStorage()))
+                storage: Self.storage))
         var senders: [ArchiveFile.Kind: ArchiveSender] = [:]
         for kind in ArchiveFile.Kind.allCases {
             senders[kind] = settings.command.flatMap(CommandTemplate.init).map {
@@ -122,11 +125,11 @@ final class Archiver: Sendable {
     // MARK: On the thread of the rounds
 
     private func findSegments(_ settings: ArchiveSettings, walPath: String) {
-        guard Archive.hasSegments(in: settings.directory, PosixStorage()) else { return }
+        guard Archive.hasSegments(in: settings.directory, Self.storage) else { return }
         // Retention does not remove them, so they would fill the volume.
         if settings.retention == nil {
             own.segments = SegmentSeries(
-                settings.directory, walPath: walPath, storage: PosixStorage())
+                settings.directory, walPath: walPath, storage: Self.storage)
         }
         guard own.segments != nil else { return warnOfSegments() }
         log.notice("continuing the .wal.lz4 files of kvd before 0.4 in \(settings.directory)")
