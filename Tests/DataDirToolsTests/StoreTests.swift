@@ -363,6 +363,40 @@ import Testing
         #expect(error?.description.contains("before the export") == true)
     }
 
+    @Test func aLogAloneShowsThatItLacksEntries() throws {
+        let member = try MemberFixture()
+        try member.fill(3, second: 1)
+        let log = "\(member.directory.path)/log"
+        try member.storage.rename(member.walPath, to: log)
+        _ = try member.storage.open("\(log)/.needs-member", for: .creating)
+        var backup = Backup()
+        (backup.directory, backup.file) = (log, "\(member.directory.path)/backup")
+        let saved = try Captured.run { [backup] output, progress throws(DumpError) in
+            try backup.run(PosixStorage(), output, progress)
+        }
+        #expect(saved.text.contains("may be missing"), "\(saved.text)")
+    }
+
+    @Test func aSnapshotIsNotMixedWithAnotherClustersLog() throws {
+        let member = try MemberFixture()
+        try member.fill(3, second: 1)
+        var (backup, restoration) = (Backup(), Restoration())
+        (restoration.source, restoration.target) = (member.path, "\(member.directory.path)/new")
+        (restoration.name, restoration.initialCluster) = ("m1", "m1=http://127.0.0.1:7002")
+        _ = try Captured.run { [restoration] output, progress throws(DumpError) in
+            try restoration.run(PosixStorage(), output, progress)
+        }
+        try member.fill(3, second: 2)
+        (backup.directory, backup.walDirectory) = (restoration.target, member.walPath)
+        backup.file = "\(member.directory.path)/backup"
+        let error = #expect(throws: DumpError.self) {
+            try Captured.run { [backup] output, progress throws(DumpError) in
+                try backup.run(PosixStorage(), output, progress)
+            }
+        }
+        #expect(error?.description.contains("belongs to cluster") == true)
+    }
+
     @Test(arguments: Flaw.allCases) func aCopyOfAFlawedMemberHasANote(_ flaw: Flaw) throws {
         let member = try member(with: flaw)
         var (backup, restoration) = (Backup(), Restoration())

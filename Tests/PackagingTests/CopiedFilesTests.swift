@@ -49,8 +49,8 @@ import Testing
         return Dictionary(keys.map { (Character(UnicodeScalar($0)), 1) }, uniquingKeysWith: +)
     }
 
-    private func expectRefusal(_ words: String) throws {
-        try cluster.start(0)
+    private func expectRefusal(_ words: String, adding flags: [String] = []) throws {
+        try cluster.start(0, adding: flags)
         let member = try #require(cluster.members[0])
         try waitUntil("a refusal; the log:\n\(member.log)") { !member.isRunning }
         #expect(member.log.contains(words), "\(member.log)")
@@ -272,6 +272,57 @@ import Testing
             rm -r m1.etcd/member/snap; cp -r restored/member/snap m1.etcd/member
             """)
         try expectRefusalByAll("is from a restore, but the log")
+    }
+
+    /// The restore writes `member/wal`. The old log is shorter, so it lacks the snapshot's entry.
+    @Test(arguments: hasEtcd ? [false, true] : [false])
+    func aRestoreIsRefusedBesideAShorterLogInTheWALDir(ofEtcd: Bool) throws {
+        try restore(byEtcd: false)
+        try shell("rm -r m1.etcd")
+        let flags = ["--wal-dir", cluster.folder.path("log")]
+        let server = ofEtcd ? ExternalPrograms.etcd : ProcessSupport.executable("kvd")
+        let old = try cluster.setups[0].start(
+            .alone, adding: flags + ["--enable-v2"], executable: #require(server))
+        try old.waitReady()
+        old.kill(SIGTERM)
+        old.wait()
+        try shell("rm -r m1.etcd; mv restored m1.etcd")
+        try expectRefusal("is from a restore, but the log", adding: flags)
+        try shell("rm log/*; mv m1.etcd/member/wal/* log")
+        try start(flags[0], flags[1])
+        #expect(try counts() == ["a": 5])
+    }
+
+    @Test func aRestoredSnapshotIsRefusedAboveAShorterLog() throws {
+        try restore(byEtcd: false, adding: "--initial-cluster-token other")
+        try shell("rm -r m1.etcd")
+        try start()
+        stop()
+        try shell("cp -r restored/member/snap m1.etcd/member")
+        try expectRefusalByAll("is from a restore, but the log")
+    }
+
+    @Test func aRestoreReplacesALaterOneThatNeverStarted() throws {
+        try restore(byEtcd: false)
+        let member = "--name m1 --initial-cluster m1=http://127.0.0.1:\(cluster.peerPorts[0])"
+        try shell(
+            """
+            \(ProcessSupport.executable("kvd-dump").path) restore m1.etcd --to later \(member)
+            rm -r m1.etcd; mv later m1.etcd; cp -r restored/member/* m1.etcd/member
+            """)
+        try start()
+        #expect(try counts() == ["a": 5])
+    }
+
+    @Test func aRestoredLogThatWasCopiedToTheWALDirRollsNothingBack() throws {
+        try restore(byEtcd: false)
+        try shell("rm -r m1.etcd; mv restored m1.etcd; cp -r m1.etcd/member/wal log")
+        try start("--wal-dir", cluster.folder.path("log"))
+        try put("c", count: 5)
+        stop()
+        try expectRefusal("used this data dir")
+        try start("--wal-dir", cluster.folder.path("log"))
+        #expect(try counts() == ["a": 5, "c": 5])
     }
 
     /// kubeadm puts etcd's dir back after a failed switch, and the switch is tried again.

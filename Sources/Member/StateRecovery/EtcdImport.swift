@@ -51,6 +51,32 @@ package struct EtcdImport {
         !state.v3.isOn && state.clusterVersion.map(ClusterVersion.isOfEtcd3) != false
     }
 
+    /// Throws if only a log is there, and its v3 entries need the data dir. A start would skip
+    /// them, and serve an empty store with auth off.
+    package static func checkLogIsNotAlone(
+        memberPath: String, walPath: String, _ storage: some FileStorage,
+        within memory: MemoryCeiling
+    ) throws(RecoveryError) {
+        guard (try? storage.kind(of: memberPath)) == .some(nil) else { return }
+        var sign: EtcdLogSign?
+        try LogScan.survey(walPath, storage: storage, decodes: true, within: memory) { record in
+            guard record.isIntact, record.type == .entry, let entry = try? Entry.decode(record.data)
+            else { return true }
+            // A version of 2.x can precede an upgrade to etcd 3.
+            if case .v2 = LogCommand(entry.data) { return true }
+            sign = EtcdLogSign(entry)
+            return sign == nil
+        }
+        guard sign == .v3Write || sign == .adopted else { return }
+        throw RecoveryError(
+            "etcdmain",
+            """
+            the log in \(walPath) is from a cluster of etcd 3, whose v3 data need the missing \
+            \(memberPath). Correct --data-dir. If that dir is lost, replace the member, or restore \
+            a backup
+            """)
+    }
+
     /// Returns nil if `snapPath` has no database. Throws if v3 data may be there and cannot be
     /// read.
     package init?(

@@ -147,6 +147,16 @@ extension SnapshotDirectory {
         }
     }
 
+    /// Returns nil for a damaged file.
+    func state(
+        of name: SnapshotName, within memory: MemoryCeiling
+    ) throws(RecoveryError) -> MemberState? {
+        guard let image = try loadIfIntact(name, within: memory)?.image else { return nil }
+        let state = MemberState(options: StateOptions())
+        state.restore(image, monotonic: 0)
+        return state
+    }
+
     /// Returns 0 for a file that cannot be read. Its load reports why.
     func fileBytes(of name: SnapshotName) -> Int {
         (try? storage.open(path(of: name), for: .reading).sizeBytes()) ?? 0

@@ -109,6 +109,23 @@ package struct MixedFiles<IO: FileStorage> {
         }
     }
 
+    /// After a start with `--wal-dir`: renames a restored log that was copied from `member/wal`. A
+    /// start without the flag would take it for a new restore, and drop all later writes.
+    package func setAsideCopiedRestore() {
+        let usual = "\(directory.memberPath)/wal"
+        guard
+            (try? RestoredLog(usual, storage: storage, within: options.memory))?.wasStarted == false
+        else { return }
+        let unused = "\(usual).copied-\(options.unixSeconds)"
+        guard (try? storage.rename(usual, to: unused)) != nil else { return }
+        try? storage.syncDirectory(directory.memberPath)
+        options.logger.warning(
+            """
+            the restored log in \(usual) is not in use, and is now \(unused). Unless it was copied \
+            to \(directory.walPath), the restore has had no effect
+            """)
+    }
+
     // MARK: etcd's files
 
     /// The index of the last entry, or nil if kvd has written to the last segment.
@@ -131,6 +148,8 @@ package struct MixedFiles<IO: FileStorage> {
         let mark = try appliedIndex()
         // Without that sign, the log may have lost all that kvd wrote. `Recovery` reports it.
         guard isPutBack || mark <= end else { return }
+        // Where kvd has never started, its snapshot is from a restore. `Recovery` refuses that mix.
+        guard isPutBack || !directory.hasNeverStarted else { return }
         let names = try names()
         let isWhole = try RecoveryError.disk { () throws(StorageError) in
             try storage.list(directory.walPath).contains { WALSegmentName($0)?.sequence == 0 }

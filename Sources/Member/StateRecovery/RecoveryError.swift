@@ -64,7 +64,7 @@ package struct RecoveryError: Error, CustomStringConvertible {
         self.init(
             partialRestore: """
                 \(path) is from a restore, but the log in \(directory.walPath) is not. Replace \
-                that log by the restored wal, too
+                that log by the restored wal, too. To keep that log, move the snapshot away
                 """)
     }
 

@@ -100,12 +100,7 @@ struct RestoredLog {
         guard mark != nil, snapshot.format == .kvd else { return mark != nil }
         // A log of --rejoin can have the records of a restore, but a running cluster's snapshot.
         let snapshots = SnapshotDirectory("\(memberPath)/snap", storage: storage)
-        guard let image = try snapshots.loadIfIntact(snapshot, within: memory)?.image else {
-            return false
-        }
-        let state = MemberState(options: StateOptions())
-        state.restore(image, monotonic: 0)
-        return state.hasOnlyUnstartedMembers
+        return try snapshots.state(of: snapshot, within: memory)?.hasOnlyUnstartedMembers ?? false
     }
 }
 

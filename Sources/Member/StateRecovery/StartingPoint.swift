@@ -25,6 +25,17 @@ struct StartingPoint<IO: FileStorage> {
         _ options: Recovery<IO>.Options,
         onDamage: (SnapshotName, String) throws(RecoveryError) -> Void
     ) throws(RecoveryError) -> StartingPoint {
+        let point = try search(among: names, in: directory, options, onDamage: onDamage)
+        try point.checkSkipsNoRestore(directory, within: options.memory)
+        try point.checkLogIsOwn(directory)
+        return point
+    }
+
+    private static func search(
+        among names: [SnapshotName], in directory: DataDirectory<IO>,
+        _ options: Recovery<IO>.Options,
+        onDamage: (SnapshotName, String) throws(RecoveryError) -> Void
+    ) throws(RecoveryError) -> StartingPoint {
         let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
         var passedOver: [SnapshotName] = []
         // The member stopped while it took such a snapshot over from a leader, so an older one and
@@ -147,9 +158,7 @@ struct StartingPoint<IO: FileStorage> {
             log.hasSnapshotEntry || log.continuesSnapshotTerm
             || (log.hasEarlierEntries && hasNotBegun(history, in: directory))
         // No log of the restored cluster has the entry at which kvd's restore begins.
-        let isAboveOldEntries =
-            name.format == .kvd && history.startHash != 0 && !history.isByOtherTool
-            && history.fork.index == name.index && hasOldEntries
+        let isAboveOldEntries = history.isRestored(as: name) && hasOldEntries
         let isUnnamed =
             (name.format == .etcd || !state.v3.view.isEmpty) && state.logMode == .own
             && !log.snapshots.contains { $0.index == name.index }
@@ -159,8 +168,15 @@ struct StartingPoint<IO: FileStorage> {
 
     /// Whether the member has never started, or last ran in the parent history of `restored`.
     private func hasNotBegun(_ restored: ClusterHistory, in directory: DataDirectory<IO>) -> Bool {
-        if (try? directory.storage.kind(of: directory.votePath)) == .some(nil) { return true }
+        if directory.hasNeverStarted { return true }
         let note = try? HistoryFile(in: directory.memberPath, storage: directory.storage).read()
         return restored.fork.parent != nil && note?.history.name == restored.fork.parent
+    }
+}
+
+extension ClusterHistory {
+    /// Whether kvd's restore has begun this history with that snapshot.
+    func isRestored(as name: SnapshotName) -> Bool {
+        name.format == .kvd && startHash != 0 && !isByOtherTool && fork.index == name.index
     }
 }

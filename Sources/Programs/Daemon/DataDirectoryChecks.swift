@@ -136,10 +136,12 @@ struct DataDirectoryChecks {
 
     private var lostDatabase: ConfigurationProblems {
         var findings = ConfigurationProblems()
+        let (member, log) = ("\(path)/member", configuration.walPath)
+        let memory = configuration.recoveryOptions.memory
         do throws(RecoveryError) {
-            try CopiedPlaceholder.check(
-                memberPath: "\(path)/member", walPath: configuration.walPath, storage,
-                within: configuration.recoveryOptions.memory)
+            try CopiedPlaceholder.check(memberPath: member, walPath: log, storage, within: memory)
+            try EtcdImport.checkLogIsNotAlone(
+                memberPath: member, walPath: log, storage, within: memory)
         } catch {
             findings.refuse(StartMemory(configuration).text(of: error))
         }

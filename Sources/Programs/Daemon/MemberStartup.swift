@@ -1,4 +1,5 @@
 import Cluster
+import Glibc
 import Logging
 import MemberDriver
 import Platform
@@ -77,6 +78,9 @@ struct MemberStartup {
             }
         }
         RunNote(directory.path, storage: directory.storage).advance()
+        if !start.isRejoining, !isSameDirectory(directory.walPath, "\(directory.memberPath)/wal") {
+            MixedFiles(directory, options).setAsideCopiedRestore()
+        }
         if start.log.lastIndex > 0, !start.isRejoining {
             if !start.isFounding { startup.noteDiscoveryIgnored() }
             try StartError.catching { () throws(StorageError) in
@@ -84,6 +88,13 @@ struct MemberStartup {
             }
         }
         return Result(start: start, hosts: startup.hosts, mode: startup.configuration.mode)
+    }
+
+    /// A link or a mount can give one directory two paths.
+    private static func isSameDirectory(_ one: String, _ other: String) -> Bool {
+        var (first, second) = (stat(), stat())
+        return stat(one, &first) == 0 && stat(other, &second) == 0
+            && (first.st_dev, first.st_ino) == (second.st_dev, second.st_ino)
     }
 
     /// The recovery reads the note, and then applies the log by that release's rules.

@@ -78,16 +78,21 @@ struct LogCheck {
             isRestored = try MixedFiles.acceptsRestore(
                 in: member, walPath: files.walPath, storage: storage, within: progress.memory)
             if isRestored { lostIndex = nil }
-            guard isWhole, !isRestored, !isRejoining, lastIndex > 0, snapshot.index > 0,
+            guard isWhole, !isRestored, !isRejoining, lastIndex > 0,
                 "/\(member)".hasSuffix("/member")
             else { return }
             // A restore's snapshot beside an old log shows only when it is loaded.
             let (directory, memory) = (parentPath(of: member), progress.memory)
-            if !replay.snapshots.contains(where: { $0.index == snapshot.index }) {
+            let followsEntries = replay.hasEarlierEntries || replay.continuesSnapshotTerm
+            // A start first sets aside the snapshots that are later than a copy.
+            let skipsOne =
+                snapshots.first ?? .none != snapshot
+                && !RunNote(directory, storage: storage).showsEarlierCopy
+            if snapshot.index > 0, !replay.snapshots.contains(where: { $0.index == snapshot.index })
+            {
                 _ = try StartPreview(
                     directory, walPath: files.walPath, within: memory, storage: storage)
-            } else if snapshots.count == 1, replay.hasEarlierEntries || replay.continuesSnapshotTerm
-            {
+            } else if skipsOne || (snapshot.index > 0 && snapshots.count == 1 && followsEntries) {
                 try StartPreview.checkSnapshot(
                     directory, walPath: files.walPath, within: memory, storage: storage)
             }

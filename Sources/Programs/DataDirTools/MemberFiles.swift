@@ -161,7 +161,10 @@ package struct MemberFiles: Equatable, Sendable {
     }
 
     func notes(_ storage: some FileStorage) throws(DumpError) -> Set<DataDirectoryNote> {
-        guard let memberPath else { return [] }
+        guard let memberPath else {
+            let binding = DataDirectory<PosixStorage>.bindingPath(in: walPath)
+            return try storage.lookUp(binding) == nil ? [] : [.rejoining]
+        }
         return try DumpError.catching { () throws(StorageError) in
             var notes: Set<DataDirectoryNote> = []
             for note in DataDirectoryNote.allCases

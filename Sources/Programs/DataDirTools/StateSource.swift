@@ -173,6 +173,13 @@ struct StateSource {
             throw failure(scan, "\(files.walPath): \(text)", state, passedOver)
         case nil: break
         }
+        if let cluster = loaded?.header?.cluster, let own = follower.replay.metadata?.clusterID,
+            cluster != own
+        {
+            throw DumpError(
+                "the snapshot of index \(index) belongs to cluster \(cluster), but the log in "
+                    + "\(files.walPath) to cluster \(own). Check the path and --wal-dir.")
+        }
         try check(target, follower, scan, files, passedOver)
         if options.importsEtcdData, files.memberPath == nil, follower.hasSkippedV3 {
             throw DumpError(

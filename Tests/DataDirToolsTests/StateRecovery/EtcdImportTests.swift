@@ -86,6 +86,20 @@ import V3Store
         return found.state.v3.view.keys.revision
     }
 
+    /// The cluster began with etcd 2.
+    @Test(arguments: [1, 2, 3]) func aLogAloneIsRefusedFromItsFirstV3Write(count: Int) throws {
+        try storage.createDirectory("/log")
+        let wal = try WAL.create(
+            in: "/log", storage: storage, metadata: Self.ids,
+            options: Recovery<SimulatedStorage>.Options.forTests.wal)
+        let entries = [Self.version(2, at: 1), Self.version(3, at: 2), Self.entries[2]]
+        try wal.append(hardState: nil, entries: Array(entries.prefix(count)))
+        try wal.sync()
+        let passed: Void? = try? EtcdImport.checkLogIsNotAlone(
+            memberPath: "/data/member", walPath: "/log", storage, within: .unlimited)
+        #expect((passed == nil) == (count == 3))
+    }
+
     /// The database is empty, behind the commit index, ahead of it, or ahead of the log.
     @Test(arguments: [0, 4, 8, 11] as [UInt64])
     func eachEntryIsAppliedOnce(databaseIndex: UInt64) throws {

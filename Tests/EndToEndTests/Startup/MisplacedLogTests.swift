@@ -59,6 +59,30 @@ import Testing
         #expect(!FileManager.default.fileExists(atPath: "\(fast)/.needs-member"))
     }
 
+    @Test func theLogOfEtcd3NeedsItsDataDir() throws {
+        let data = try bench.unpack("v3.4.23-v3-auth", to: "a/b/c/data")
+        let fast = bench.folder.path("fast")
+        try FileManager.default.moveItem(atPath: "\(data)/member/wal", toPath: fast)
+        try bench.expectRefusal(
+            ["--data-dir", bench.folder.path("new"), "--wal-dir", fast], "Correct --data-dir")
+    }
+
+    @Test func theLogOfAnotherMemberIsRefused() throws {
+        func flags(_ data: String, _ log: String) -> [String] {
+            ["--data-dir", bench.folder.path(data), "--wal-dir", bench.folder.path("\(log)-log")]
+        }
+        for name in ["one", "two"] {
+            try bench.expectStart(flags(name, name) + ["--initial-cluster-token", name]) { _ in
+                let mark = bench.folder.path("\(name)/member/mark")
+                try waitUntil("the mark") {
+                    try CommitMark.look(at: mark, storage: PosixStorage())?.member != nil
+                }
+            }
+        }
+        try bench.expectRefusal(flags("one", "two"), "but the log in", "Check --data-dir")
+        try bench.expectStart(flags("one", "one"))
+    }
+
     @Test func theDatabaseOfEtcd3ShowsThatALogIsMissing() throws {
         let data = try bench.unpack("v3.5.16-v2-log-only")
         try FileManager.default.moveItem(

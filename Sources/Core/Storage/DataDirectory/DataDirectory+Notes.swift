@@ -21,11 +21,13 @@ extension DataDirectory {
     /// the log is unsafe to start.
     package static func bindingPath(in walPath: String) -> String { "\(walPath)/.needs-member" }
 
+    package var hasLogElsewhere: Bool { walPath != "\(memberPath)/wal" }
+
     /// Creates or removes the file at `bindingPath`. A failure must not keep the note itself from
     /// its place, and the next start tries again.
     package func setLogBound(_ isBound: Bool) {
         let path = Self.bindingPath(in: walPath)
-        guard walPath != "\(memberPath)/wal", ((try? storage.kind(of: path)) != nil) != isBound
+        guard hasLogElsewhere, ((try? storage.kind(of: path)) != nil) != isBound
         else { return }
         try? isBound ? storage.open(path, for: .creatingIfMissing).sync() : storage.remove(path)
         try? storage.syncDirectory(walPath)
