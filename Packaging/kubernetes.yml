@@ -13,7 +13,9 @@ data:
   start: |
     set -eu
     # A member with a log knows its cluster.
-    if ls "$ETCD_DATA_DIR"/member/wal/*.wal >/dev/null 2>&1; then exec kvd; fi
+    for log in "$ETCD_DATA_DIR/member/wal" ${ETCD_WAL_DIR:+"$ETCD_WAL_DIR"}; do
+        if ls "$log"/*.wal >/dev/null 2>&1; then exec kvd; fi
+    done
     # The service answers only if the cluster has a quorum.
     if ! members=$(kvctl member list); then
         case $ETCD_INITIAL_CLUSTER_STATE,$ETCD_INITIAL_CLUSTER in

@@ -12,6 +12,22 @@ import Testing
         #expect(outcome.status == 0, "\(outcome.output)")
     }
 
+    /// Both programs only print their names here.
+    @Test(arguments: ["log", "data/member/wal"]) func aPodWithAWALDirFindsItsLog(in log: String)
+        throws
+    {
+        let folder = try TemporaryDirectory()
+        let file = ProcessSupport.packageFolder.appending(path: "Packaging/kubernetes.yml")
+        let script = """
+            sed -n '/^  start: |/,/^---/ s/^    //p' \(file.path) >start
+            mkdir -p bin \(log); touch \(log)/0.wal
+            for name in kvd kvctl; do echo "echo $name" >bin/$name; chmod +x bin/$name; done
+            PATH=$PWD/bin:$PATH ETCD_DATA_DIR=data ETCD_WAL_DIR=log sh start
+            """
+        let outcome = try Invocation(["sh", "-ec", script], in: folder.path).run()
+        #expect(outcome.output == "kvd\n")
+    }
+
     @Test func aPodHasAMemoryLimitAndTimeToStart() throws {
         let file = ProcessSupport.packageFolder.appending(path: "Packaging/kubernetes.yml")
         let text = try String(contentsOf: file, encoding: .utf8)
