@@ -85,6 +85,15 @@ import Testing
         #expect(paths.map(storage.contents) == [[1], [2], [3]])
     }
 
+    @Test func anImportedDatabaseIsNeverReplaced() throws {
+        for byte: UInt8 in 1...2 {
+            try storage.open("\(directory.snapPath)/db", for: .replacing).write([byte], at: 0)
+            try directory.renameEtcdDatabase(.current, to: .imported)
+        }
+        let paths = ["imported", "unused"].map { "\(directory.snapPath)/db.\($0)" }
+        #expect(paths.map(storage.contents) == [[1], [2]])
+    }
+
     @Test func aSnapshotBeginsAndEndsBeforeTheLogTakesItsSpace() {
         var policy = SnapshotPolicy()
         policy.measured(roomBytes: 40 << 20, snapshotBytes: 10 << 20)

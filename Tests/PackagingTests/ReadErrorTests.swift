@@ -30,6 +30,53 @@ struct ReadErrorTests {
             """)
     }
 
+    /// The limit is that of a pretended cgroup, or the flag's on a machine without cgroups.
+    @Test func theMemoryLimitOutlastsAShortageOfDescriptors() throws {
+        try ScriptedHost.expect(
+            #"""
+            limit=$((8 << 30)) key=0 tries=0
+            for point in $(findmnt -rn -t cgroup,cgroup2 -o TARGET); do
+                mount -t tmpfs none $point; echo $limit >$point/memory.max
+            done
+            up; grep 'set by the cgroup' log || { down; up --max-memory-bytes $limit; }
+            exec 3<>/dev/tcp/127.0.0.1/2379; cat <&3 >answers &
+            ask() { printf '%s HTTP/1.1\r\nHost: localhost\r\n\r\n' "$1" >&3; }
+            ask 'GET /version'; until [ -s answers ]; do sleep 0.1; done
+            prlimit --pid $pid --nofile=3:; sleep 5
+            ask 'GET /metrics'; until grep -q ^kvd_memory_full answers; do sleep 0.1; done
+            # The measurements go on, too.
+            until [ $(grep ^kvd_memory_used_bytes answers | sort -u | wc -l) -gt 1 ]; do
+                grep -q ^kvd_memory_limit_bytes answers || [ $((++tries)) -lt 50 ]
+                ask "PUT /v2/keys/$((++key))?value=$(printf %04000d 0)"
+                ask 'GET /metrics'; sleep 0.1
+            done
+            grep "^kvd_memory_limit_bytes $limit$" answers
+            """#)
+    }
+
+    @Test func writesGoOnWhileThePlaceholderLacksADescriptor() throws {
+        try ScriptedHost.expect(
+            """
+            up --compatibility etcd2; down; rm default.etcd/member/mode
+            \(failing("*/snap/db.tmp", with: EMFILE, period: 1))
+            up; etcdctl put k v
+            until grep 'until snap/db exists' log; do etcdctl put k v; done
+            """)
+    }
+
+    @Test func theArchiveContinuesAfterAShortageOfDescriptors() throws {
+        try ScriptedHost.expect(
+            """
+            put() {
+                up --wal-archive a; etcdctl put k $1
+                until kvd-dump store a --values | grep $1; do sleep 0.1; done; down
+            }
+            put earlier
+            \(failing("*/wal/*.wal", with: EMFILE, period: 1000))
+            put later; [ $(ls a | wc -l) = 1 ]
+            """)
+    }
+
     /// The first call may be the one that looks for the member, and so for its access rules.
     @Test func anUnreadableLogDoesNotPassForNone() throws {
         try ScriptedHost.expect(
@@ -71,6 +118,31 @@ struct ReadErrorTests {
             refused 'mode' $wrapper kvd-dump restore default.etcd --to new --name default \\
                 --initial-cluster default=http://localhost:2380
             test ! -e new/member/mode
+            """)
+    }
+
+    /// The first opens fail in the restore's load, and later ones when it looks for the rules.
+    @Test func aReadErrorCostsARestoreNoAccessRules() throws {
+        try ScriptedHost.expect(
+            """
+            up --logger zap; down; mkdir etcd3
+            tar xzf "$project/Fixtures/etcd/v3.4.23-v3-auth.tar.gz" --strip-components 1 -C etcd3
+            \(failing("", with: EIO, period: 1000))
+            restore() {
+                rm -rf new; "${@:2}" kvd-dump restore $1 ${drop:-} --to new --name default \\
+                    --initial-cluster default=http://localhost:2380
+            }
+            for failing in default.etcd:default.etcd etcd3:etcd3/member/snap/db; do
+                restore ${failing%:*}; cp new/member/mode wanted; ends=
+                for SHIM_FIRST in $(seq 0 7); do
+                    export SHIM_FIRST SHIM_PATHS=${failing#*:}
+                    restore ${failing%:*} $wrapper || { ends+=refused; continue; }
+                    cmp wanted new/member/mode; ends+=restored
+                done
+                [[ $ends = *refused*restored ]]
+            done
+            drop=--drop-v3 SHIM_FIRST=0 SHIM_PERIOD=1
+            restore etcd3 $wrapper; grep former-etcd3 new/member/mode
             """)
     }
 

@@ -29,7 +29,9 @@ struct PlaceholderKeeper {
             due <= .now
         else { return }
         do throws(StorageError) {
-            try DatabasePlaceholder.create(in: directory)
+            // The member's own storage would keep the engine waiting for a descriptor.
+            try DatabasePlaceholder.create(
+                in: .unlocked(directory.path, storage: PosixStorage(), walPath: directory.walPath))
             nextAttempt = nil
         } catch {
             // A member must run on a full volume, to free it.

@@ -9,6 +9,8 @@ package struct DumpError: Error, Equatable, Sendable, CustomStringConvertible {
     package var concernsV3 = false
     /// The refusal of a point or a history, with its choices.
     package private(set) var cause: BackupError?
+    /// Whether a call to the disk failed, and so told nothing about a file.
+    private(set) var isDiskFailure = false
 
     package init(_ description: String) { self.description = description }
 
@@ -36,7 +38,9 @@ package struct DumpError: Error, Equatable, Sendable, CustomStringConvertible {
         _ body: () throws(Failure) -> Result
     ) throws(DumpError) -> Result {
         do throws(Failure) { return try body() } catch {
-            throw (error as? BackupError).map { DumpError($0) } ?? DumpError("\(error)")
+            var failure = (error as? BackupError).map { DumpError($0) } ?? DumpError("\(error)")
+            failure.isDiskFailure = (error as? StorageError)?.isMissing == false
+            throw failure
         }
     }
 }

@@ -103,12 +103,17 @@ package struct MemberReport {
         }
         output.line("snapshots:   \(snapshots.count)")
         for (name, bytes) in snapshots { output.line("  \(name) \(bytes) bytes") }
-        for name in otherSnapshotFiles {
-            let isDatabase = name == EtcdDatabaseName.current.rawValue
-            let use = isDatabase ? "the database of an etcd 3" : "not read at startup"
-            output.line("  \(name) (\(use))")
-        }
+        for name in otherSnapshotFiles { output.line("  \(name) (\(Self.use(ofFile: name)))") }
         for line in start { output.line("start:       \(line)") }
+    }
+
+    /// The access rules depend on some of these files, so they must not look disposable.
+    private static func use(ofFile name: String) -> String {
+        switch EtcdDatabaseName(rawValue: name) {
+        case .current: "the database of an etcd 3"
+        case .some: "shows a start that an etcd 3 has run here: keep it"
+        case nil: name == "mode" ? "the access rules of a restore: keep it" : "not read at startup"
+        }
     }
 
     private func writeState(to output: Output) {

@@ -293,9 +293,19 @@ package struct Restoration {
     /// rules apply, because a restore must let no caller in.
     private func mode(hasV3: Bool, _ storage: some FileStorage) throws(DumpError) -> EtcdMode.Record
     {
-        let files = try? MemberFiles.locate(source, wal: walDirectory, storage: storage)
-        let isEtcd3s = [source, files?.databasePath(storage) ?? source].contains {
-            DatabaseContents.recognizes($0, storage: storage)
+        var files: MemberFiles?
+        do throws(DumpError) {
+            files = try MemberFiles.locate(source, wal: walDirectory, storage: storage)
+        } catch {
+            if error.isDiskFailure { throw error }
+        }
+        let database = files?.snapPath.map(EtcdDatabaseName.current.path(in:)) ?? source
+        var isEtcd3s = true
+        do throws(StorageError) {
+            isEtcd3s = try DatabaseContents.check(database, storage: storage)
+        } catch {
+            // The v2 keys can be saved beside an unreadable database, which keeps its rules.
+            guard dropsV3, files != nil, !error.isShortage else { throw DumpError("\(error)") }
         }
         if isEtcd3s { return EtcdMode.Record(hasV3: hasV3, rules: .formerEtcd3) }
         guard let member = files?.memberPath else {

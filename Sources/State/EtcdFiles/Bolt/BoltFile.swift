@@ -84,7 +84,13 @@ struct BoltFile<File: StorageFile> {
     }
 
     /// Whether the file begins like a bbolt file, even if it is damaged further on.
-    static func recognizes(_ file: File) -> Bool { (try? newestMeta(of: file)) != nil }
+    static func recognizes(_ file: File) throws(StorageError) -> Bool {
+        do throws(EtcdDatabaseError) { _ = try newestMeta(of: file) } catch {
+            if case .storage(let cause) = error { throw cause }
+            return false
+        }
+        return true
+    }
 
     private static func newestMeta(of file: File) throws(EtcdDatabaseError) -> BoltMeta {
         // The first meta page may be torn, and with it the offset of the second.

@@ -28,7 +28,15 @@ package struct DatabaseContents: Sendable {
 
     /// Whether the file at `path` is meant to be a database, even if it is damaged.
     package static func recognizes(_ path: String, storage: some FileStorage) -> Bool {
-        (try? storage.open(path, for: .reading)).map { BoltFile.recognizes($0) } ?? false
+        (try? check(path, storage: storage)) ?? false
+    }
+
+    /// As `recognizes`, but throws if the file cannot be read.
+    package static func check(
+        _ path: String, storage: some FileStorage
+    ) throws(StorageError) -> Bool {
+        guard try storage.kind(of: path) == .file else { return false }
+        return try BoltFile.recognizes(storage.open(path, for: .reading))
     }
 
     /// Reads the file as a stream. A file without bytes is an empty database, as for etcd.
