@@ -1,6 +1,10 @@
+import Glibc
+import KVClient
 import ProcessSupport
 import TestSupport
 import Testing
+
+@testable import KvctlCommands
 
 /// A command that covers a directory says so if the other API has keys there.
 @Suite struct OtherKeySpaceTests {
@@ -29,6 +33,19 @@ import Testing
         try there.expect("\(mirror) --check", "", status: 1, errors: "not compared")
         try there.expect("\(mirror) --check --api 2", "", errors: "no difference")
         try there.expect("\(mirror) --once --api 3", "", errors: "v2 API has keys")
+    }
+
+    @Test func aSilentMemberMayHaveKeysAndLocalURLs() async throws {
+        var configuration = KVClient.Configuration(endpoints: [kvctl.endpoints])
+        configuration.answerTimeout = .milliseconds(200)
+        try #require(cluster.members[0]).kill(SIGSTOP)
+        // The signal stops the member's threads a moment later.
+        try await Poll.until("silence") {
+            await OtherKeySpace(like: configuration, usesV3: true)?.look(for: "") == .unknown
+        }
+        #expect(await OtherKeySpace(like: configuration, usesV3: false)?.look(for: "") == .unknown)
+        let client = try await MirrorEnds.client(like: KVClient(configuration))
+        #expect(!client.configuration.learnsMembers)
     }
 
     @Test func authAndSnapshotsOfV3NameTheV2Keys() throws {

@@ -51,6 +51,12 @@ package struct TransportError: Error, Equatable, Sendable, CustomStringConvertib
         [noHTTP, of(.remoteConnectionClosed).description, text(ECONNRESET)].contains(description)
     }
 
+    package static func isTimeout(_ description: String) -> Bool {
+        [HTTPClientError.connectTimeout, .deadlineExceeded].contains {
+            of($0).description == description
+        }
+    }
+
     /// A part of the description of a key that belongs to another certificate.
     package static let wrongKey = "is not the key of"
 

@@ -13,6 +13,8 @@ struct OtherKeySpace {
         case nothing, keys
         /// Its auth is on, and does not show the keys.
         case hidden
+        /// It has not answered in time.
+        case unknown
     }
 
     private let client: KVClient
@@ -35,6 +37,7 @@ struct OtherKeySpace {
 
     private func lookInV3(_ key: ByteString) async -> Finding {
         do { return try await V3KeySpace(client.v3).contains(key) ? .keys : .nothing } catch {
+            if case .unreachable(let failures) = error { return finding(after: failures) }
             return error.status == .userNameEmpty ? .hidden : .nothing
         }
     }
@@ -45,17 +48,29 @@ struct OtherKeySpace {
             guard let page = try await pages.next() else { return .nothing }
             return !page.isEmpty || !key.isEmpty && key != "/" ? .keys : .nothing
         } catch {
+            if case .unreachable(let failures) = error { return finding(after: failures) }
             guard error.code == .unauthorized else { return .nothing }
             return (try? await client.isAuthEnabled()) == true ? .hidden : .nothing
         }
     }
 
+    /// An API that is not served looks unreachable, too.
+    private func finding(after failures: [EndpointFailure]) -> Finding {
+        failures.map(\.reason).contains(where: TransportError.isTimeout) ? .unknown : .nothing
+    }
+
     /// Says so if a copy of this directory lacks keys of this API, or may lack some.
     @discardableResult
     func noteOmission(below directory: String) async -> Finding {
-        let finding = await look(for: directory)
-        guard finding != .nothing else { return finding }
-        let fact = finding == .keys ? "has keys" : "has auth on, and may have keys"
+        var finding = Finding.unknown
+        for _ in 0..<3 where finding == .unknown { finding = await look(for: directory) }
+        let fact: String
+        switch finding {
+        case .nothing: return finding
+        case .keys: fact = "has keys"
+        case .hidden: fact = "has auth on, and may have keys"
+        case .unknown: fact = "did not answer, and may have keys"
+        }
         Console.note(
             "kvctl: the v\(version) API \(fact), which are omitted. Run it with --api \(version) "
                 + "for those.")

@@ -4,15 +4,15 @@ internal import KVClient
 /// Keeps the source and the target of a mirror apart. A mirror onto its own source writes old
 /// values over new ones.
 enum MirrorEnds {
-    /// Returns a client that fails over to the advertised URLs, unless they lead elsewhere.
+    /// Returns a client that fails over to the advertised URLs, unless they may lead elsewhere.
     ///
     /// A remote member often advertises `localhost`, where the mirror's other end may listen.
     static func client(like client: KVClient) async throws -> KVClient {
-        let advertised = (try? await MemberAccess(client).members)?.flatMap(\.clientURLs) ?? []
+        let advertised = (try? await MemberAccess(client).members)?.flatMap(\.clientURLs)
         var configuration = client.configuration
         configuration.learnsMembers =
-            !advertised.contains(where: isLocal)
-            || advertised.contains(where: client.endpoints.contains)
+            advertised?.contains(where: isLocal) == false
+            || advertised?.contains(where: client.endpoints.contains) == true
         return try KVClient(configuration)
     }
 
