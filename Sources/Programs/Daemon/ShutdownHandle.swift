@@ -2,8 +2,8 @@ import Glibc
 import Logging
 import Platform
 
-/// The server that a signal stops. Before it exists, a signal ends the process at once. With
-/// discovery that may take long.
+/// The server that a signal stops. Before it exists, which with discovery may take long, a signal
+/// ends the process. If the log blocks on its notice, a second signal does.
 final class ShutdownHandle: Sendable {
     private let stopServer = ClosureSlot<@Sendable (Int32) -> Void>()
 

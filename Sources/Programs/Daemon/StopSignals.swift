@@ -92,7 +92,8 @@ enum StopSignals {
     /// Ends the process by `signal`. Process 1 of a container exits with 0, because signals do not
     /// end it.
     static func die(by signal: Int32) -> Never {
-        if getpid() == 1 { exit(0) }
+        // `exit` would free OpenSSL's state, which other threads may still use.
+        if getpid() == 1 { _exit(0) }
         Glibc.signal(signal, SIG_DFL)
         var set = makeSet()
         pthread_sigmask(SIG_UNBLOCK, &set, nil)
