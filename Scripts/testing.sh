@@ -78,8 +78,12 @@ offer_etcd3() {
     export ETCD3_BIN
 }
 
-# For the test of a backup into a mounted bucket.
-offer_rclone() { apt_install rclone fuse3 || say "skipped: rclone could not be installed"; }
+# For the test of a backup into a mounted bucket. It tries once, because a job must not ask for sudo's password.
+offer_rclone() {
+    [ -z "${has_offered_rclone:-}" ] || return 0
+    has_offered_rclone=1
+    apt_install rclone fuse3 || say "skipped: rclone could not be installed"
+}
 
 # expand_folder FILTER: if its first word NAMETests is no target but a target's folder NAME, sets `filter` to
 # the suites in that folder, and tells Package.swift to build only their target. Fails otherwise.

@@ -44,13 +44,14 @@ final class PageSession {
 
         let inherited = ProcessInfo.processInfo.environment
             .filter { !$0.key.hasPrefix("ETCD_") && !$0.key.hasPrefix("KVD_") }
+        let limit = 120 * Patience.factor
         let environment = inherited.merging([
             "PATH": "\(folder.path("bin")):\(inherited["PATH"] ?? "/usr/bin:/bin")",
             "FIXTURES": ProcessSupport.packageFolder.appendingPathComponent("Fixtures").path,
             "PATIENCE": "\(Patience.factor)",
+            "ETCDCTL_DIAL_TIMEOUT": "\(limit)s", "ETCDCTL_COMMAND_TIMEOUT": "\(limit)s",
         ]) { $1 }
         // SIGTERM from `timeout` lets the script stop its servers, and keeps the results so far.
-        let limit = 120 * Patience.factor
         let words = ["timeout", "-k", "10", "\(limit)", "bash", folder.path("script")]
         _ = try Invocation(words, environment: environment, in: folder.path)
             .run(within: .seconds(limit + 60))

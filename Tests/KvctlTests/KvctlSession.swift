@@ -40,15 +40,16 @@ struct KvctlSession {
         return try bash(line).start(output: .file(output), errors: .file(errors))
     }
 
-    /// As `start`, for a command with a short timeout. Starts it again if it ends before `isUp`.
+    /// As `start`, for a command with a short timeout. Starts it again after one, until `isUp`.
     func start(_ line: String, name: String, until isUp: () -> Bool) throws -> ChildProcess {
         var process = try start(line, name: name)
         try waitUntil("\(line)\n\(read("\(name).err"))", within: .seconds(60)) {
             let hasEnded = !process.isRunning
             if isUp() { return true }
             guard hasEnded else { return false }
-            try #require(
-                (process.status?.code ?? 0) < 128, "\(line) crashed\n\(read("\(name).err"))")
+            let errors = read("\(name).err")
+            let signs = ["no answer in time", "timed out", "deadline exceeded"]
+            try #require(signs.contains { errors.contains($0) }, "\(line) has ended\n\(errors)")
             process = try start(line, name: name)
             return false
         }

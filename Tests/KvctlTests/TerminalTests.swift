@@ -89,12 +89,17 @@ import Testing
             "set /app/color green\nuser add root:secret\n"
                 + "\u{1b}[1;5Dget /ap\tc\t-u root:secret\nexit\n",
             to: "typed")
-        let result = try kvctl.run(
-            "ETCDCTL_ENDPOINTS= script -qec 'kvctl -e \(kvctl.endpoints)' /dev/null <typed")
-        #expect(result.output.contains("\r\ngreen\r\n"), "\(result.output)")
-        #expect(
-            kvctl.read(".kvctl_history")
-                == "set /app/color green\nuser add root\nget /app/color -u root\n")
+        let history = "set /app/color green\nuser add root\nget /app/color -u root\n"
+        let shell = "ETCDCTL_ENDPOINTS= script -qec 'kvctl -e \(kvctl.endpoints)' /dev/null <typed"
+        try waitUntil("a round without a stall", within: .seconds(60)) {
+            let begun = ContinuousClock.now
+            let output = try kvctl.run("rm -f .kvctl_history; \(shell)").output
+            let saved = kvctl.read(".kvctl_history")
+            if output.contains("\r\ngreen\r\n"), saved == history { return true }
+            // Completion gives up after two seconds.
+            try #require(.now - begun >= .seconds(2), "\(output)\(saved)")
+            return false
+        }
     }
 
     @Test func theShellShowsNoTypedPasswordToOtherProcesses() throws {

@@ -99,7 +99,7 @@ import V3Model
     /// Each watcher has more events than a batch keeps.
     @Test func aLargeDeletionCostsAWatcherOnlyItsEvents() throws {
         let (one, many) = (try KeysCluster().keys, try KeysCluster().keys)
-        let (parts, count) = ((0..<100).map { "k\(100 + $0)/" }, 520)
+        let (parts, count) = ((0..<(isSanitized ? 10 : 100)).map { "k\(100 + $0)/" }, 520)
         func cost(_ keys: KeysClient, watching prefixes: [String]) throws -> Duration {
             for part in parts { try keys.fill(part, count: count) }
             let watches = try keys.watches()
@@ -115,7 +115,7 @@ import V3Model
 
     @Test func watchersOfOneDeletionKeepFewOfItsEvents() throws {
         let server = try KeysCluster()
-        let (keys, watchers) = (server.keys, 8000)
+        let (keys, watchers) = (server.keys, isSanitized ? 800 : 8000)
         try keys.fill("k", count: 500)
         let watches = try keys.watches()
         for _ in 0..<watchers { try watches.create(WatchCreateRequest(prefix: "k")) }

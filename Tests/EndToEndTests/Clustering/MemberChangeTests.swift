@@ -1,6 +1,7 @@
 import Foundation
 import ProcessSupport
 import TestSupport
+import TestTraits
 import Testing
 
 /// Members added, changed and removed through the API of real processes.
@@ -70,20 +71,30 @@ import Testing
     }
 
     /// The removed leader hands over first, so the next write finds another one.
-    @Test(arguments: [2, 3], [0, 1])
+    @Test(.long, arguments: [2, 3], [0, 1])
     func nobodyWaitsForARemovedLeader(size: Int, distance: Int) throws {
-        let cluster = try started(KvdCluster(size: size))
+        // No stall that the client outlasts starts an election.
+        let cluster = try KvdCluster(
+            size: size, extra: ["--heartbeat-interval", "100", "--election-timeout", "20000"])
+        try cluster.startAll()
+        try cluster.waitReady(within: .seconds(120))
+        try waitUntilPublished(cluster)
         let leader = try leader(of: cluster)
+        let term = try #require(
+            try cluster.client(leader).request("GET", "/v2/status").json["term"] as? Int)
         let (asked, other) = ((leader + distance) % size, (leader + 1) % size)
         let id = try id(ofName: "m\(leader + 1)", in: cluster)
         let answer = try cluster.client(asked).json("DELETE", "/v2/members/\(id)", "")
         #expect(answer.status == 204, "\(answer.text)")
         let process = try #require(cluster.members[leader])
-        try waitUntil("the removed member ends", within: .seconds(10)) { !process.isRunning }
+        try waitUntil("the removed member ends") { !process.isRunning }
         #expect(process.wait() == 0)
         let put = try cluster.client(other).request("PUT", "/v2/keys/next", form: "value=1")
         #expect(put.status == 201, "\(put.text)")
         #expect(process.log.contains("transfers leadership first"))
+        // Only an election after a timeout begins with pre-votes.
+        let logs = cluster.members.compactMap { $0?.log }.joined()
+        #expect(!logs.contains("became pre-candidate at term \(term)\n"), "\(logs)")
     }
 
     /// Members move to other addresses or to TLS. Each change is announced to the cluster before

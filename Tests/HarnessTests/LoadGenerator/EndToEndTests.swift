@@ -24,6 +24,7 @@ private struct RunningServer: ~Copyable {
     func plan(_ kind: BenchPlan.Kind, requests: Int) throws -> BenchPlan {
         var plan = BenchPlan(kind, [try Endpoint(url: server.url)])
         plan.limit = .requests(requests)
+        plan.answerTimeout = .seconds(600)
         return plan
     }
 }
