@@ -135,7 +135,8 @@ struct SurvivorReport {
         var lines = ["Start \(own.name) with its usual flags."]
         let others = best.membership.members.filter { $0.id != own.id }.sorted { $0.name < $1.name }
         guard !others.isEmpty else { return lines[0] }
-        lines.append("Then add the others one by one, each stopped, with its data dir moved aside:")
+        lines.append(
+            "Then add the others one by one, each stopped, with its data dir and log moved aside:")
         var cluster = own.peerURLs.map { "\(own.name)=\($0)" }
         for member in others {
             let (name, urls) = (name(member.id), member.peerURLs)
