@@ -14,7 +14,7 @@ data:
     set -eu
     # A member with a log knows its cluster.
     for log in "$ETCD_DATA_DIR/member/wal" ${ETCD_WAL_DIR:+"$ETCD_WAL_DIR"}; do
-        if ls "$log"/*.wal >/dev/null 2>&1; then exec kvd; fi
+        if ls "$log" 2>/dev/null | grep -qE '\.wal$|^REPLACE\.'; then exec kvd; fi
     done
     # The service answers only if the cluster has a quorum.
     if ! members=$(kvctl member list); then

@@ -13,14 +13,15 @@ import Testing
     }
 
     /// Both programs only print their names here.
-    @Test(arguments: ["log", "data/member/wal"]) func aPodWithAWALDirFindsItsLog(in log: String)
+    @Test(arguments: ["log/0.wal", "data/member/wal/0.wal", "log/REPLACE.damaged-1"])
+    func aPodWithAWALDirFindsItsLog(in log: String)
         throws
     {
         let folder = try TemporaryDirectory()
         let file = ProcessSupport.packageFolder.appending(path: "Packaging/kubernetes.yml")
         let script = """
             sed -n '/^  start: |/,/^---/ s/^    //p' \(file.path) >start
-            mkdir -p bin \(log); touch \(log)/0.wal
+            mkdir -p bin log data/member/wal; touch \(log)
             for name in kvd kvctl; do echo "echo $name" >bin/$name; chmod +x bin/$name; done
             PATH=$PWD/bin:$PATH ETCD_DATA_DIR=data ETCD_WAL_DIR=log sh start
             """
