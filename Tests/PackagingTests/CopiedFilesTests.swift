@@ -286,7 +286,8 @@ import Testing
         try old.waitReady()
         old.kill(SIGTERM)
         old.wait()
-        try shell("rm -r m1.etcd; mv restored m1.etcd")
+        // A restore of v2 has no placeholder, which would be refused first beside etcd's log.
+        try shell("rm -r m1.etcd; mv restored m1.etcd; rm m1.etcd/member/snap/db")
         try expectRefusal("is from a restore, but the log", adding: flags)
         try shell("rm log/*; mv m1.etcd/member/wal/* log")
         try start(flags[0], flags[1])

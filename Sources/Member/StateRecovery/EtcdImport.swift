@@ -57,7 +57,7 @@ package struct EtcdImport {
         memberPath: String, walPath: String, _ storage: some FileStorage,
         within memory: MemoryCeiling
     ) throws(RecoveryError) {
-        guard (try? storage.kind(of: memberPath)) == .some(nil) else { return }
+        guard storage.lacks(memberPath) else { return }
         var sign: EtcdLogSign?
         try LogScan.survey(walPath, storage: storage, decodes: true, within: memory) { record in
             guard record.isIntact, record.type == .entry, let entry = try? Entry.decode(record.data)

@@ -59,6 +59,6 @@ extension StartingPoint {
 }
 
 extension DataDirectory {
-    /// Each start of kvd makes a vote record. A failed call counts as one.
-    var hasNeverStarted: Bool { (try? storage.kind(of: votePath)) == .some(nil) }
+    /// Each start of kvd makes a vote record.
+    var hasNeverStarted: Bool { storage.lacks(votePath) }
 }

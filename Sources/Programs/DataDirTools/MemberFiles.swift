@@ -54,7 +54,7 @@ package struct MemberFiles: Equatable, Sendable {
             return try inMember(path, wal: wal, storage)
         }
         if names.contains(where: { WALSegmentName($0) != nil }) || isBeingReplaced(path, storage) {
-            return MemberFiles(memberPath: parent(ofLog: path, storage), walPath: path)
+            return MemberFiles(memberPath: try parent(ofLog: path, storage), walPath: path)
         }
         guard !names.contains("proxy") else {
             throw DumpError(
@@ -91,10 +91,12 @@ package struct MemberFiles: Equatable, Sendable {
         return MemberFiles(memberPath: path, walPath: walPath)
     }
 
-    private static func parent(ofLog path: String, _ storage: some FileStorage) -> String? {
+    private static func parent(ofLog path: String, _ storage: some FileStorage) throws(DumpError)
+        -> String?
+    {
         guard path.split(separator: "/").last == "wal" else { return nil }
         let parent = parentPath(of: path)
-        return (try? storage.kind(of: "\(parent)/snap")) == .directory ? parent : nil
+        return try storage.lookUp("\(parent)/snap") == .directory ? parent : nil
     }
 
     // MARK: What lies there

@@ -92,14 +92,24 @@ package struct Restoration {
     private func raisedStart(
         _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> Start {
-        guard let path = Archive.exists(at: source, storage) ? source : archive else {
+        let isArchive = try DumpError.catching { () throws(StorageError) in
+            try Archive.check(at: source, storage)
+        }
+        guard let path = isArchive ? source : archive else {
             guard history != .join else { throw .usage("--history join needs an archive.") }
             return try start(storage, progress).raised(by: revisionBump)
         }
         let whole = try ArchiveSource.whole(path, storage)
-        return try ArchiveRestore(
+        var start = try ArchiveRestore(
             restoration: self, archive: whole, storage: storage, progress: progress
         ).start()
+        let real = LogSearch.resolved(path)
+        if whole.path == path, type(of: whole).root(of: real) != real {
+            start.notes.append(
+                "the rest of its archive cannot be read. It may have greater revisions, or a "
+                    + "restored cluster that waits for this member")
+        }
+        return start
     }
 
     func start(_ storage: some FileStorage, _ progress: Progress) throws(DumpError) -> Start {

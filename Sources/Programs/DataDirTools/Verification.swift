@@ -170,15 +170,16 @@ package struct Verification<IO: FileStorage> {
                     + ByteText.hex(image.contentHash, digits: 16) + v3.suffix)
         } catch {
             // A running server may have removed it since it was listed.
-            let isGone = (try? storage.kind(of: path)) == .some(nil)
-            guard !isGone else { return }
+            if storage.lacks(path) { return }
             bad(path, error.description(without: path))
         }
     }
 
     /// The database of an etcd 3 has no checksums, so this finds only damage of its structure.
     private mutating func database(_ files: MemberFiles) {
-        guard let path = files.databasePath(storage) else { return }
+        guard let path = files.snapPath.map(EtcdDatabaseName.current.path(in:)),
+            !storage.lacks(path), !DatabasePlaceholder.exists(at: path, storage)
+        else { return }
         progress.begin("reading \(path)", totalBytes: 0)
         do throws(SnapshotLoadError) {
             let loaded = try LoadedSnapshot.readDatabase(

@@ -193,12 +193,33 @@ import V3Store
         return try source.run(1...6).folder.path
     }
 
+    @Test func oneFailedListingSkipsNoRaise() throws {
+        _ = try sourceWithRevisions()
+        site.storage.inject(StorageFault(.list, on: site.path, nth: 1, .fail(5)))
+        #expect(throws: DumpError.self) { try site.restore(.revision(5)) { $0.revisionBump = 10 } }
+    }
+
+    /// The later folder is shorter, and its member has not seen the earlier one.
+    @Test func oneUnreadHeaderMergesNoHistories() throws {
+        let old = try ArchivingMember(site, name: 1).run(1...3, archives: false).run(4...6)
+        let folder = try old.folder
+        old.stop()
+        try site.storage.rename(folder.path, to: "/away")
+        try ArchivingMember(site, name: 1).run(101...102, value: "b")
+        try site.storage.rename("/away", to: folder.path)
+        #expect(site.refusal(.end).contains(several))
+        let first = folder.path(of: try #require(try folder.files().first))
+        site.storage.inject(StorageFault(.open, on: first, nth: 1, .fail(5)))
+        #expect(site.refusal(.end).contains(several))
+    }
+
     @Test func aRaisedRevisionIsAboveAllThatTheArchiveHasSeen() throws {
         let folder = try sourceWithRevisions()
         let first = try site.restore(.revision(5)) { $0.revisionBump = 10 }
         #expect(first.image.v3.keys.revision == 25)
-        try ArchivingMember(site, name: 2, from: first).run(11...14)
+        let child = try ArchivingMember(site, name: 2, from: first).run(11...14).folder
         #expect(site.refusal(.revision(22)).contains("revision 19 before it, revision 28 after"))
+        site.storage.inject(StorageFault(.list, on: child.name, nth: 1, .fail(5)))
         let second = try site.restore(.revision(5)) { ($0.source, $0.revisionBump) = (folder, 10) }
         #expect(second.image.v3.keys.revision == 45)
     }

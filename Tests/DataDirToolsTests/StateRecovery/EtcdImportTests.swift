@@ -1,4 +1,5 @@
 import Cluster
+import DataDirTools
 import EtcdFiles
 import Platform
 import RaftModel
@@ -84,6 +85,21 @@ import V3Store
     private func lastRevision(_ found: Recovery<SimulatedStorage>) -> Int64 {
         for entry in found.log.entries { _ = found.state.apply(entry, monotonic: 0, wall: 0) }
         return found.state.v3.view.keys.revision
+    }
+
+    @Test func aFailedLookHidesNoDatabaseFromTheTools() throws {
+        try makeLog(commit: 1)
+        try writeDatabase(at: 8)
+        storage.inject(StorageFault(.inspect, on: Self.snapPath, nth: 1, .fail(5)))
+        #expect(throws: DumpError.self) {
+            try MemberFiles.find("/data/member/wal", storage: storage)
+        }
+        storage.inject(
+            StorageFault(.inspect, on: Self.databasePath, nth: 1, repeats: true, .fail(5)))
+        let report = try Captured.run { [storage] output, progress throws(DumpError) in
+            try Verification.run("/data", storage, output, progress)
+        }
+        #expect(report.text.contains(Self.databasePath), "\(report.text)")
     }
 
     /// The cluster began with etcd 2.

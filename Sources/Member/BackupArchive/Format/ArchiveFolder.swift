@@ -83,9 +83,12 @@ package struct ArchiveFolder<IO: FileStorage>: Sendable {
             .compactMap(ArchiveFile.init)
     }
 
-    /// Returns nil if the file cannot be read.
+    /// Returns nil after two failed reads. Without a header, two histories can look alike.
     func header(_ file: ArchiveFile) -> SnapshotHeader? {
-        try? SnapshotReader(path(of: file), storage: storage).header
+        func read() -> SnapshotHeader? {
+            try? SnapshotReader(path(of: file), storage: storage).header
+        }
+        return read() ?? read()
     }
 
     /// Compares a file with its checksums, in constant memory.

@@ -35,10 +35,17 @@ package struct Archive<IO: FileStorage> {
 
     /// Whether the path is an archive, or one of its folders.
     package static func exists(at path: String, _ storage: IO) -> Bool {
-        let names = (try? storage.list(path)) ?? []
+        (try? check(at: path, storage)) ?? false
+    }
+
+    /// As `exists`, but throws if a directory cannot be listed.
+    package static func check(at path: String, _ storage: IO) throws(StorageError) -> Bool {
+        guard try storage.kind(of: path) == .directory else { return false }
+        let names = try storage.list(path)
         return !names.contains("member")
-            && (hasSegments(in: path, storage)
-                || names.contains { ArchiveFolder<IO>.isName($0) || ArchiveFile($0) != nil })
+            && names.contains {
+                $0.hasSuffix(".wal.lz4") || ArchiveFolder<IO>.isName($0) || ArchiveFile($0) != nil
+            }
     }
 
     /// Whether it has the closed segments of a kvd before 0.4, which `ArchivedLog` reads.

@@ -71,7 +71,10 @@ struct FolderContents<IO: FileStorage> {
         guard owner.clusterID == other.owner.clusterID,
             isNamedAlike || history == .inherited || other.history == .inherited
         else { return .refuted }
-        if let agrees = try? agrees(with: other) { return agrees ? .proven : .refuted }
+        // One failed read must not hide a difference.
+        if let agrees = (try? agrees(with: other)) ?? (try? agrees(with: other)) {
+            return agrees ? .proven : .refuted
+        }
         let isInOrder = end.index <= other.end.index ? leads(to: other) : other.leads(to: self)
         let hasDeparted = departs(from: other) || other.departs(from: self)
         return isNamedAlike && isInOrder && !hasDeparted ? .plausible : .refuted

@@ -22,7 +22,10 @@ struct ArchiveSource<IO: FileStorage> {
         // A path such as `.`, or a link, does not show that it is a folder.
         let real = LogSearch.resolved(path)
         let parent = Archive<IO>.root(of: real)
-        if parent != real, let root = try? Self(parent, storage).archive { return root }
+        // Retention can remove a folder during the listing.
+        if parent != real, let root = (try? Self(parent, storage)) ?? (try? Self(parent, storage)) {
+            return root.archive
+        }
         return try Self(path, storage).archive
     }
 
