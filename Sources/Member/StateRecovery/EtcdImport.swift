@@ -57,7 +57,13 @@ package struct EtcdImport {
         memberPath: String, walPath: String, _ storage: some FileStorage,
         within memory: MemoryCeiling
     ) throws(RecoveryError) {
-        guard storage.lacks(memberPath) else { return }
+        do throws(StorageError) {
+            guard try storage.kind(of: memberPath) == nil else { return }
+        } catch {
+            // The start reports a dir that it cannot enter.
+            if error.isDenied { return }
+            throw RecoveryError("etcdmain", "\(error)")
+        }
         var sign: EtcdLogSign?
         try LogScan.survey(walPath, storage: storage, decodes: true, within: memory) { record in
             guard record.isIntact, record.type == .entry, let entry = try? Entry.decode(record.data)

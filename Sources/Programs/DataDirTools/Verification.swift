@@ -186,6 +186,7 @@ package struct Verification<IO: FileStorage> {
                 path, storage: storage, within: progress.memory, progress: progress.reached)
             ok(path, V3Summary(loaded.image.v3).text)
         } catch {
+            if storage.lacks(path) { return }
             if case .changing = error { return output.line("\(path): INCOMPLETE: \(error)") }
             bad(path, DumpError("\(error)").description(without: path))
         }

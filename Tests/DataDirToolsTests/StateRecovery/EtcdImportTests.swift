@@ -111,9 +111,14 @@ import V3Store
         let entries = [Self.version(2, at: 1), Self.version(3, at: 2), Self.entries[2]]
         try wal.append(hardState: nil, entries: Array(entries.prefix(count)))
         try wal.sync()
-        let passed: Void? = try? EtcdImport.checkLogIsNotAlone(
-            memberPath: "/data/member", walPath: "/log", storage, within: .unlimited)
-        #expect((passed == nil) == (count == 3))
+        func isRefused() -> Bool {
+            let passed: Void? = try? EtcdImport.checkLogIsNotAlone(
+                memberPath: "/data/member", walPath: "/log", storage, within: .unlimited)
+            return passed == nil
+        }
+        #expect(isRefused() == (count == 3))
+        storage.inject(StorageFault(.inspect, on: "/data/member", nth: 1, .fail(5)))
+        #expect(isRefused())
     }
 
     /// The database is empty, behind the commit index, ahead of it, or ahead of the log.
