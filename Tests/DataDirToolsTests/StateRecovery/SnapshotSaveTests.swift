@@ -38,13 +38,15 @@ import Testing
             in: SnapshotDirectory("/snap", storage: storage), pace: .unlimited, urgency: urgency)
     }
 
+    /// A thread of the idle class would get no time on a busy machine, not even to stop.
+    private func idleWorker() -> SerialWorker { SerialWorker(named: "idle", .usual) }
+
     @Test func bothThreadsWriteTheSameFile() throws {
         let alone = try save().run()
         #expect(alone.idlePieceCount == 0 && alone.pieceCount > 10)
         let expected = storage.contents(of: alone.file.path)
 
-        // A thread of the idle class would get no time on a busy machine.
-        let idle = SerialWorker(named: "idle", .usual)
+        let idle = idleWorker()
         defer { idle.stop() }
         let helped = try save().run(firstOn: idle, upTo: .seconds(600))
         #expect(helped.idlePieceCount == helped.pieceCount)
@@ -78,11 +80,9 @@ import Testing
     }
 
     /// With its pauses, or on the blocked idle thread, the snapshot would take hours.
-    @Test(.timeLimit(.minutes(1)), arguments: [false, true])
+    @Test(arguments: [false, true])
     func anUrgentSnapshotNeitherPausesNorWaitsForIdleTime(isAwaited: Bool) throws {
-        let (idle, urgent) = (
-            SerialWorker(named: "idle", .idle), SerialWorker(named: "urgent", .usual)
-        )
+        let (idle, urgent) = (idleWorker(), SerialWorker(named: "urgent", .usual))
         let (gate, urgency) = (SleepingLock(false), SnapshotUrgency())
         let save = try SnapshotSave(
             image, SnapshotHeader(image, member: MemberID(1), cluster: ClusterID(1), createdAt: 0),
@@ -90,13 +90,19 @@ import Testing
             restRatio: 1_000_000, urgency: urgency)
         idle.submit { gate.wait(upTo: .seconds(600), orElse: ()) { $0 ? () : nil } }
         let asked = Atomic(0)
-        let outcome = try save.run(firstOn: idle, upTo: .seconds(600), urgentlyOn: urgent) {
-            if asked.add(1, ordering: .relaxed).newValue == 2 {
-                if isAwaited { urgency.hurry() } else { urgency.report(debt: 1) }
+        // The trait `timeLimit` would also count the wait for a thread behind all other tests.
+        let saved = SleepingLock<Int?>(nil)
+        WorkerThread(named: "saver") {
+            let outcome = try? save.run(firstOn: idle, upTo: .seconds(600), urgentlyOn: urgent) {
+                if asked.add(1, ordering: .relaxed).newValue == 2 {
+                    if isAwaited { urgency.hurry() } else { urgency.report(debt: 1) }
+                }
+                return true
             }
-            return true
-        }
-        #expect(outcome.pieceCount > 10 && urgency.progress == 1)
+            saved.withLockAndWake { $0 = outcome?.pieceCount ?? 0 }
+        }.detach()
+        let pieceCount = saved.wait(upTo: .seconds(300), orElse: 0) { $0 }
+        try #require(pieceCount > 10 && urgency.progress == 1)
         gate.withLockAndWake { $0 = true }
         idle.stop()
         urgent.stop()
@@ -104,7 +110,7 @@ import Testing
 
     /// The idle thread may get no processor time at all.
     @Test func doesNotWaitForABusyIdleThread() throws {
-        let idle = SerialWorker(named: "idle", .idle)
+        let idle = idleWorker()
         let gate = SleepingLock(false)
         idle.submit { gate.wait(upTo: .seconds(600), orElse: ()) { $0 ? () : nil } }
         let outcome = try save().run(firstOn: idle, upTo: .milliseconds(1))
@@ -117,7 +123,7 @@ import Testing
 
     /// A member that stops does not wait for its snapshot, whatever the idle thread does.
     @Test func canBeBrokenOff() throws {
-        let idle = SerialWorker(named: "idle", .idle)
+        let idle = idleWorker()
         let gate = SleepingLock(false)
         func breakOff(firstOn worker: SerialWorker?) throws {
             let asked = Atomic(0)
@@ -137,7 +143,7 @@ import Testing
     }
 
     @Test func reportsAFailureOfTheIdleThread() throws {
-        let idle = SerialWorker(named: "idle", .idle)
+        let idle = idleWorker()
         defer { idle.stop() }
         let saving = try save()
         storage.inject(StorageFault(nth: 1, .fail(28)))
