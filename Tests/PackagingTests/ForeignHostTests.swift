@@ -132,6 +132,15 @@ struct ForeignHostTests {
             """)
     }
 
+    /// The engine waits for malloc's lock while that thread frees a state.
+    @Test func theThreadThatFreesStatesHasTheUsualPriority() throws {
+        try ScriptedHost.expect(
+            """
+            up; level() { grep -h "($1)" /proc/$pid/task/*/stat | cut -d' ' -f19; }
+            etcdctl put k v; [ $(level kvd-snapshot) = $(level kvd-engine) ]
+            """)
+    }
+
     /// Each line reaches the file `log` before it blocks on the pipe.
     @Test(arguments: [
         "fill; kvd $out 2>&3 & pid=$!; logged .; kill $pid; ends 0",

@@ -75,7 +75,7 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
         return try SnapshotSave(
             image, header, in: snapshots, pace: pacing.pace, restRatio: pacing.restRatio,
             urgency: urgency
-        ).run(firstOn: pacing.idle, upTo: pacing.idleLimit, urgentlyOn: pacing.urgent) {
+        ).run(firstOn: pacing.idle, upTo: pacing.idleLimit, thenOn: pacing.slow) {
             [stopFlag] in
             !stopFlag.withLock { $0 }
         }
@@ -188,18 +188,18 @@ package struct SnapshotPacing: Sendable {
     /// A thread of the idle class, which does the work first, for up to `idleLimit`.
     var idle: SerialWorker?
     var idleLimit = Duration.zero
-    /// A thread of the usual priority, for a snapshot that is urgent.
-    var urgent: SerialWorker?
+    /// A thread of low priority, which continues it.
+    var slow: SerialWorker?
 
     /// At full speed.
     package init() {}
 
     package init(
         _ pace: WritePace, restRatio: Int64, idle: SerialWorker, upTo limit: Duration,
-        urgent: SerialWorker
+        slow: SerialWorker
     ) {
         (self.pace, self.restRatio) = (pace, restRatio)
-        (self.idle, idleLimit, self.urgent) = (idle, limit, urgent)
+        (self.idle, idleLimit, self.slow) = (idle, limit, slow)
     }
 }
 

@@ -13,8 +13,8 @@ import Synchronization
 /// read the same state from it. The bytes come from the system's cache, so this finds faults of the
 /// program and of the memory. The regular integrity check finds what the disk loses later.
 ///
-///     the caller's thread                        a thread of the idle class
-///     run(firstOn:upTo:) ──────────────────────▶ writes pieces while a processor is idle
+///     the caller's thread                        a thread of low priority
+///     run(firstOn:upTo:thenOn:) ───────────────▶ writes pieces while a processor is free
 ///       waits, up to the limit        ◀───────── done
 ///       or asks it to stop, and waits ◀───────── has finished its piece
 ///       continues with the next piece
@@ -22,17 +22,26 @@ import Synchronization
 ///
 /// A thread of the idle class yields at once when another one wakes. With any higher class,
 /// requests would wait for the rest of its time slice. But on a busy machine an idle thread hardly
-/// runs, and the log grows meanwhile. So the caller's thread continues after the limit. While
-/// `SnapshotUrgency` asks for full speed, a third thread of the usual priority takes over, because
-/// a thread cannot raise its own priority.
+/// runs, and the log grows meanwhile. So a thread of low priority continues after the limit.
+///
+/// The caller's thread has the usual priority, and works while `SnapshotUrgency` asks for full
+/// speed. It also does what others must wait for: a long piece, which cannot be taken over, and the
+/// freeing, which holds malloc's lock.
 package final class SnapshotSave<IO: FileStorage>: Sendable {
+    private struct Status {
+        var isOver = false
+        /// The first piece of a v3 state sorts its keys, in writing and in reading back.
+        var sortsNext = false
+        var pieceCount = 0
+    }
+
     private struct Work: ~Copyable {
         let image: StateImage
         var encoder: StateEncoder
         let writer: SnapshotWriter<IO>
         /// nil until the whole file is written.
         var readBack: SnapshotReadBack<IO>?
-        var pieceCount = 0
+        var status: Status
         var encodedBytes = 0
         var marshallingNanoseconds: Int64 = 0
         var failure: SnapshotError?
@@ -41,6 +50,7 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
             self.image = image
             encoder = StateEncoder(image)
             self.writer = writer
+            status = Status(sortsNext: image.v3.isOn)
         }
 
         /// A piece takes less than a millisecond, unless its thread had to wait for a processor.
@@ -57,6 +67,7 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
         mutating func step(restRatio: Int64) -> Bool {
             let started = MachineClock.monotonicNanoseconds
             let (isMore, waiting): (Bool, Int64)
+            status.sortsNext = false
             do throws(SnapshotError) {
                 if readBack == nil {
                     (isMore, waiting) = try write()
@@ -64,9 +75,10 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
                     (isMore, waiting) = (try readBack?.step() ?? false, 0)
                 }
             } catch {
-                failure = error
+                (failure, status.isOver) = (error, true)
                 return false
             }
+            status.isOver = !isMore
             let working = MachineClock.monotonicNanoseconds - started - waiting
             if readBack == nil { marshallingNanoseconds += working }
             MachineClock.sleep(nanoseconds: min(working, Self.workingNanosecondsMax) * restRatio)
@@ -84,12 +96,13 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
                 pieceBytes = piece.count
                 writing += MachineClock.monotonicNanoseconds - begun
             }
-            pieceCount += isMore ? 1 : 0
+            status.pieceCount += isMore ? 1 : 0
             encodedBytes += pieceBytes
             if !isMore {
                 let begun = MachineClock.monotonicNanoseconds
                 try writer.seal()
                 readBack = SnapshotReadBack(try writer.reader(), image)
+                status.sortsNext = image.v3.isOn
                 writing += MachineClock.monotonicNanoseconds - begun
             }
             return (true, writing)
@@ -114,7 +127,6 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
 
     private let name: SnapshotName
     private let work: Mutex<Work?>
-    private let turn = SleepingLock(Turn.notBegun)
     /// The pause after each piece, as a multiple of the time for the piece.
     private let restRatio: Int64
     private let urgency: SnapshotUrgency
@@ -132,22 +144,29 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
     /// - Parameters:
     ///   - idle: a worker of the idle class that begins, or nil.
     ///   - limit: how long it may take.
-    ///   - urgent: a worker of the usual priority for full speed, or nil.
+    ///   - slow: a worker of low priority that continues, or nil.
     ///   - isWanted: is called between pieces. If it returns false, the file is removed, and this
     ///     throws.
     package func run(
         firstOn idle: SerialWorker? = nil, upTo limit: Duration = .zero,
-        urgentlyOn urgent: SerialWorker? = nil,
+        thenOn slow: SerialWorker? = nil,
         while isWanted: @escaping @Sendable () -> Bool = { true }
     ) throws(SnapshotError) -> Outcome {
-        if let idle, !isUrgent { leave(to: idle, upTo: limit, while: isWanted) }
-        let idlePieceCount = work.withLock { $0?.pieceCount } ?? 0
-        var isMore = true
-        while isMore, isWanted() {
-            if let urgent, isUrgent {
-                isMore = catchUp(on: urgent, while: isWanted)
+        var (idleTime, idlePieceCount) = (limit, 0)
+        while !status.isOver, isWanted() {
+            if isUrgent {
+                idleTime = .zero
+                while step(), urgency.speed != .gentle, isWanted() {}
+            } else if status.sortsNext {
+                _ = step()
+            } else if let idle, idleTime > .zero {
+                idlePieceCount -= status.pieceCount
+                idleTime = leave(to: idle, upTo: idleTime, while: isWanted)
+                idlePieceCount += status.pieceCount
+            } else if let slow {
+                _ = leave(to: slow, upTo: .seconds(3600), while: isWanted)
             } else {
-                isMore = step()
+                _ = step()
             }
         }
         // Takes the image out of the lock, so that this thread frees it.
@@ -162,7 +181,8 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
             }
             return Outcome(
                 file: try done.writer.publish(),
-                marshallingNanoseconds: done.marshallingNanoseconds, pieceCount: done.pieceCount,
+                marshallingNanoseconds: done.marshallingNanoseconds,
+                pieceCount: done.status.pieceCount,
                 idlePieceCount: idlePieceCount)
         } catch {
             done.writer.abandon()
@@ -172,33 +192,27 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
 
     private var isUrgent: Bool { urgency.speed == .full }
 
-    /// Lets `urgent` work until the snapshot is ahead of its debt. Returns whether work is left.
-    private func catchUp(
-        on urgent: SerialWorker, while isWanted: @escaping @Sendable () -> Bool
-    ) -> Bool {
-        let result = SleepingLock<Bool?>(nil)
-        urgent.submit { [self] in
-            var isMore = step()
-            while isMore, urgency.speed != .gentle, isWanted() { isMore = step() }
-            result.withLockAndWake { $0 = isMore }
-        }
-        return result.wait(upTo: nil, orElse: false) { $0 }
-    }
+    private var status: Status { work.withLock { $0?.status ?? Status(isOver: true) } }
 
+    /// Returns the rest of the limit.
     private func leave(
-        to idle: SerialWorker, upTo limit: Duration, while isWanted: @escaping @Sendable () -> Bool
-    ) {
-        idle.submit { [self] in
+        to worker: SerialWorker, upTo limit: Duration,
+        while isWanted: @escaping @Sendable () -> Bool
+    ) -> Duration {
+        let turn = SleepingLock(Turn.notBegun)
+        worker.submit { [self] in
             let mayBegin = turn.withLock { turn in
                 guard turn == .notBegun else { return false }
                 turn = .underWay
                 return true
             }
             guard mayBegin else { return }
-            while turn.withLock({ $0 == .underWay }), isWanted(), !isUrgent, step() {}
+            while turn.withLock({ $0 == .underWay }), isWanted(), !isUrgent, !status.sortsNext {
+                guard step() else { break }
+            }
             turn.withLockAndWake { $0 = .ended }
         }
-        // Asks at intervals, too, because the idle thread may get no time to ask.
+        // Asks at intervals, too, because the worker may get no time to ask.
         let interval = Duration.milliseconds(20)
         var (left, isEnded) = (limit, false)
         while !isEnded, left > .zero, isWanted(), !isUrgent {
@@ -208,16 +222,17 @@ package final class SnapshotSave<IO: FileStorage>: Sendable {
             left -= interval
         }
         turn.withLock { turn in
-            // The idle thread does not begin after this.
+            // The worker does not begin after this.
             if turn == .underWay { turn = .mustEnd } else { turn = .ended }
         }
         turn.wait(upTo: nil, orElse: ()) { $0 == .ended ? () : nil }
+        return left
     }
 
     /// Writes a piece or reads one back. Returns false at the end or after a failure.
     private func step() -> Bool {
         work.withLock { work in
-            guard work?.failure == nil else { return false }
+            guard work?.status.isOver == false else { return false }
             let isGentle = urgency.speed == .gentle
             work?.writer.isHurried = !isGentle
             let isMore = work?.step(restRatio: isGentle ? restRatio : 0) ?? false

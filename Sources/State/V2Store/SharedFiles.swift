@@ -5,8 +5,12 @@
 struct SharedFiles {
     /// The content that the earlier tree has in each open directory, or nil.
     private var open: [TreeNode?]
+    /// Files with a shorter name and value are not looked up.
+    private let bytesMin: Int
 
-    init(_ earlier: Tree) { open = [earlier.root.children] }
+    init(_ earlier: Tree, bytesMin: Int = 0) {
+        (open, self.bytesMin) = ([earlier.root.children], bytesMin)
+    }
 
     mutating func enter(_ name: UnsafeRawBufferPointer) { open.append(item(name)?.children) }
 
@@ -16,6 +20,7 @@ struct SharedFiles {
     func file(
         name: UnsafeRawBufferPointer, value: UnsafeRawBufferPointer, _ stamp: Item.Stamp
     ) -> Item? {
+        guard name.count + value.count >= bytesMin else { return nil }
         guard let item = item(name), !item.isDirectory, item.modifiedIndex == stamp.modifiedIndex,
             item.createdIndex == stamp.createdIndex, item.expiration == stamp.expiration,
             Bytes.equal(item.value, value)

@@ -34,11 +34,15 @@ package struct StoreImageBuilder: ~Copyable {
     /// - Parameter earlier: a tree whose files are used in place of equal new ones.
     package init(sharing earlier: Tree? = nil) {
         self.init(original: nil)
-        shared = earlier.map(SharedFiles.init)
+        shared = earlier.map { SharedFiles($0) }
     }
 
     package static func comparing(with image: StoreImage) -> StoreImageBuilder {
-        StoreImageBuilder(original: image)
+        var builder = StoreImageBuilder(original: image)
+        // Only small copies come from the thread's cache. For the others, a thread of low priority
+        // would take malloc's lock, and could keep the engine waiting.
+        builder.shared = SharedFiles(image.tree, bytesMin: 896)
+        return builder
     }
 
     private init(original: StoreImage?) {

@@ -12,11 +12,11 @@ import Testing
 
 @Suite struct SnapshotSaveTests {
     private let storage = SimulatedStorage(seed: 1)
+    private let state = MemberState()
     private let image: StateImage
 
     /// Makes a state of about twenty pieces.
     init() throws {
-        let state = MemberState()
         for i in 0..<8000 {
             let request = Request(
                 method: .put, path: Array("/1/\(i % 100)/\(i)".utf8),
@@ -30,9 +30,10 @@ import Testing
     }
 
     private func save(
-        _ urgency: SnapshotUrgency = SnapshotUrgency()
+        _ urgency: SnapshotUrgency = SnapshotUrgency(), of other: StateImage? = nil
     ) throws -> SnapshotSave<SimulatedStorage> {
-        try SnapshotSave(
+        let image = other ?? image
+        return try SnapshotSave(
             image,
             SnapshotHeader(image, member: MemberID(1), cluster: ClusterID(1), createdAt: 0),
             in: SnapshotDirectory("/snap", storage: storage), pace: .unlimited, urgency: urgency)
@@ -70,6 +71,16 @@ import Testing
         #expect(storage.contents(of: limited.file.path) == expected)
     }
 
+    /// No other thread could take over a sort from one that gets no time.
+    @Test func theCallerSortsTheV3Keys() throws {
+        let entry = Entry(term: 1, index: 8001, data: Proposal(.v3Switch).entryData(id: 1))
+        _ = state.apply(entry, monotonic: 0, wall: 0)
+        let idle = idleWorker()
+        defer { idle.stop() }
+        let outcome = try save(of: state.image()).run(firstOn: idle, upTo: .seconds(600))
+        #expect(outcome.idlePieceCount == outcome.pieceCount - 1)
+    }
+
     @Test(
         arguments: [(0.05, .gentle), (0.2, .steady), (0.3, .full)]
             as [(Double, SnapshotUrgency.Speed)])
@@ -82,7 +93,7 @@ import Testing
     /// With its pauses, or on the blocked idle thread, the snapshot would take hours.
     @Test(arguments: [false, true])
     func anUrgentSnapshotNeitherPausesNorWaitsForIdleTime(isAwaited: Bool) throws {
-        let (idle, urgent) = (idleWorker(), SerialWorker(named: "urgent", .usual))
+        let idle = idleWorker()
         let (gate, urgency) = (SleepingLock(false), SnapshotUrgency())
         let save = try SnapshotSave(
             image, SnapshotHeader(image, member: MemberID(1), cluster: ClusterID(1), createdAt: 0),
@@ -93,7 +104,7 @@ import Testing
         // The trait `timeLimit` would also count the wait for a thread behind all other tests.
         let saved = SleepingLock<Int?>(nil)
         WorkerThread(named: "saver") {
-            let outcome = try? save.run(firstOn: idle, upTo: .seconds(600), urgentlyOn: urgent) {
+            let outcome = try? save.run(firstOn: idle, upTo: .seconds(600), thenOn: idle) {
                 if asked.add(1, ordering: .relaxed).newValue == 2 {
                     if isAwaited { urgency.hurry() } else { urgency.report(debt: 1) }
                 }
@@ -105,7 +116,6 @@ import Testing
         try #require(pieceCount > 10 && urgency.progress == 1)
         gate.withLockAndWake { $0 = true }
         idle.stop()
-        urgent.stop()
     }
 
     /// The idle thread may get no processor time at all.

@@ -1,4 +1,5 @@
 import Platform
+import Cluster
 import RaftModel
 import StorageIO
 import Testing
@@ -46,6 +47,18 @@ import Testing
             let bytes = StateEncoder.bytes(image)
             for pieces in [Int.max, 4096, 37] { try compare(bytes, pieces: pieces, with: image) }
         }
+    }
+
+    /// The comparison makes no copy of a large value.
+    @Test func refusesAChangeInALargeValue() throws {
+        let (state, value) = (MemberState(), [UInt8](repeating: 0xAB, count: 4000))
+        let request = Request(method: .put, path: Array("/1/d/a".utf8), value: value)
+        _ = state.apply(Entry(term: 1, index: 1, data: request.encoded()), monotonic: 0, wall: 0)
+        let image = state.image()
+        var bytes = StateEncoder.bytes(image)
+        try compare(bytes, with: image)
+        bytes[try #require(bytes.firstRange(of: value)).lowerBound + 2000] = 0
+        #expect(throws: StateError.self) { try compare(bytes, with: image) }
     }
 
     /// The number of waiting watchers is not a part of snapshots.

@@ -10,8 +10,11 @@ import Synchronization
 package final class ArchivedState: Sendable {
     private final class Encoding {
         var stream: SnapshotStream
+        /// Leaves the freeing to `drop`, because the writer's thread has a low priority.
+        let image: StateImage
 
         init(_ image: StateImage, _ header: SnapshotHeader) {
+            self.image = image
             stream = SnapshotStream(image, header, pieceBytes: 1 << 20)
         }
     }

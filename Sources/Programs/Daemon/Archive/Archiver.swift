@@ -200,7 +200,8 @@ final class Archiver: Sendable {
             } catch {
                 note("\(error)", in: \.snapshotFailure)
             }
-            forget(job.state)
+            // With this thread's priority, the engine could wait long for malloc's lock.
+            rounds.submit { [self] in forget(job.state) }
             // Each attempt may fill the volume, which the logs need.
             if bytes == nil { MachineClock.sleep(nanoseconds: 30_000_000_000) }
             rounds.submit { [self, bytes] in
