@@ -72,6 +72,23 @@ import Testing
         #expect(try life(from: start, on: leader, cluster) == 40)
     }
 
+    @Test(arguments: [1, 3], [false, true])
+    func aClusterThatWasFoundedIn1970ExpiresKeys(size: Int, restarts: Bool) throws {
+        let cluster = EngineCluster(size: size)
+        for i in 0..<size { cluster.wallErrors[i] = 1000 * Self.second - cluster.wall }
+        try #require(cluster.tick(until: { cluster.leader != nil }))
+        for _ in 0..<10 { cluster.tick() }
+        if restarts { _ = try outage(of: cluster, seconds: 1) { cluster.wallErrors = [:] } }
+        cluster.wallErrors = [:]
+        for _ in 0..<10 { cluster.tick() }
+        let (leader, start) = (try #require(cluster.leader), cluster.monotonic)
+        _ = cluster.put("/lock", "v", on: leader, ttlSeconds: 30)
+        try #require(cluster.tick(until: { cluster.value(of: "/lock", on: leader) == "v" }))
+        #expect(try life(from: start, on: leader, cluster) == 30)
+        try expectTrueExpirations(cluster)
+        #expect(cluster[leader].wallOffset.magnitude < Self.second)
+    }
+
     /// The log does not say how far an older kvd's time was behind when it promised the lock.
     @Test(arguments: [1, 3]) func aClusterThatIsBehindHealsAndShortensNothing(size: Int) throws {
         let (cluster, _) = try startedWithLock(size: size, ttlSeconds: 30)

@@ -1,3 +1,5 @@
+import V2Store
+
 /// The time by which keys expire: the cluster's, not this machine's.
 ///
 /// The cluster uses the leader's clock. That is the time in the last SYNC command plus the
@@ -68,6 +70,13 @@ package struct ClusterClock: Sendable {
             time = max(time, synced &+ (min(wall, quorumWall) &- syncedAtWall))
         }
         hasRunWithLeader = true
+        // Machines without a hardware clock start in 1970, where the store ignores a new key's TTL.
+        if time < TimeToLive.expirationMin, let quorumWall,
+            min(wall, quorumWall) >= TimeToLive.expirationMin
+        {
+            time = min(wall, quorumWall)
+            base = (time, monotonic)
+        }
         if term != ledTerm { (ledTerm, base) = (term, (time, monotonic)) }
         return time
     }

@@ -4,7 +4,7 @@ package enum TimeToLive {
 
     /// Set and create treat an expiration before 2000-01-01T00:00:00Z as permanent. Such an
     /// expiration is the result of an overflow.
-    static let expirationMin: Int64 = 946_684_800 * nanosecondsPerSecond
+    package static let expirationMin: Int64 = 946_684_800 * nanosecondsPerSecond
 
     /// Returns an expiration on a clock that is ahead by `offset`. An overflow leaves it as is.
     package static func shifted(_ expiration: Int64, by offset: Int64) -> Int64 {
