@@ -182,11 +182,13 @@ import Testing
     /// The directory makes the first attempt to put a file back fail.
     @Test(arguments: [
         ("gzip < %p > %p.gz", "is not run"), ("rm %p", "removes the files"),
-        (#"sh -c 'rm "$0"; mkdir "$0.tmp"' %p"#, "removes the files"),
+        (#"sh -c 'rm "$0"; case $0 in *.ksnap) mkdir "$0.tmp";; esac' %p"#, "removes the files"),
     ])
     func aCommandDestroysNoLocalFile(command: String, problem: String) throws {
         let place = try TemporaryDirectory()
         let (cluster, kvctl) = try member(in: place.path, command: command, problem: problem)
+        // A stop does not wait long for a file's return.
+        if command.contains("mkdir") { try #require(cluster.members[0]).waitForLog("works again") }
         cluster.members[0]?.stop(SIGTERM)
         try kvctl.expect("\(dump) store \(place.path) | grep -c ^/1/a", "1\n")
     }

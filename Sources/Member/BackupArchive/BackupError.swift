@@ -1,3 +1,6 @@
+import Storage
+import StorageIO
+
 /// Why an archive cannot be written or read. The text names the file and says what to do.
 package struct BackupError: Error, Equatable, Sendable, CustomStringConvertible {
     package enum Kind: Sendable {
@@ -12,9 +15,16 @@ package struct BackupError: Error, Equatable, Sendable, CustomStringConvertible 
     package let kind: Kind
     package let problem: String
     package let choices: [RestoreChoice]
+    /// Set if a file exists, but a call to read it has failed.
+    private(set) var failedCall: StorageError?
 
     package init(_ problem: String, _ kind: Kind = .failure, choices: [RestoreChoice] = []) {
         (self.kind, self.problem, self.choices) = (kind, problem, choices)
+    }
+
+    init(_ error: SnapshotError) {
+        self.init("\(error)")
+        if case .storage(let cause) = error.code, !cause.isMissing { failedCall = cause }
     }
 
     package var description: String { problem + choices.map { "\n  \($0)" }.joined() }
@@ -24,7 +34,7 @@ package struct BackupError: Error, Equatable, Sendable, CustomStringConvertible 
         _ body: () throws(Failure) -> Result
     ) throws(BackupError) -> Result {
         do throws(Failure) { return try body() } catch {
-            throw BackupError("\(error)")
+            throw (error as? SnapshotError).map { BackupError($0) } ?? BackupError("\(error)")
         }
     }
 }

@@ -200,7 +200,7 @@ import V3Store
     }
 
     /// The later folder is shorter, and its member has not seen the earlier one.
-    @Test func oneUnreadHeaderMergesNoHistories() throws {
+    @Test func anUnreadHeaderMergesNoHistories() throws {
         let old = try ArchivingMember(site, name: 1).run(1...3, archives: false).run(4...6)
         let folder = try old.folder
         old.stop()
@@ -211,6 +211,8 @@ import V3Store
         let first = folder.path(of: try #require(try folder.files().first))
         site.storage.inject(StorageFault(.open, on: first, nth: 1, .fail(5)))
         #expect(site.refusal(.end).contains(several))
+        site.storage.inject(StorageFault(.open, on: first, repeats: true, .fail(5)))
+        #expect(site.refusal(.end).contains("may have more than one history"))
     }
 
     @Test func aRaisedRevisionIsAboveAllThatTheArchiveHasSeen() throws {

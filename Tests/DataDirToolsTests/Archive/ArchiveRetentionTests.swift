@@ -40,6 +40,36 @@ import V3Store
         #expect(site.refusal(.index(5)).contains("does not have that point"))
     }
 
+    @Test func aSnapshotWithAnEarlyDateRemovesNothing() throws {
+        let member = try pruning(ArchivingMember(site, name: 1)).run(1...5)
+        try member.put()
+        let mark = member.mark(at: 5)
+        var end = mark.point
+        end.time = time(second: -1000)
+        _ = try member.folder.write(
+            ArchiveFile(end: end), ArchivedState(member.state.image(), mark.header).next)
+        try member.run(6...8)
+        #expect(try site.state(.index(5)).contentHash == member.hashes[5])
+    }
+
+    @Test func aJumpDuringARestartCountsAfterADay() throws {
+        let (member, day) = (try pruning(ArchivingMember(site, name: 1)).run(1...7), 86_400)
+        member.stop()
+        try member.run(9 * day...9 * day + 3)
+        #expect(try site.state(.index(5)).contentHash == member.hashes[5])
+        try member.run(10 * day + 1...10 * day + 3)
+        #expect(site.refusal(.index(5)).contains("does not have that point"))
+    }
+
+    @Test func onlyARecentGapOfOverADayIsALeap() {
+        let hour: Int64 = 3_600_000_000_000
+        func leap(_ hours: [Int64]) -> Int64 {
+            ClockDoubt.leap(in: hours.map { $0 * hour }, now: 200 * hour) / hour
+        }
+        #expect(leap([100, 190]) == 90 && leap([100, 201]) == 101)
+        #expect(leap([100, 170, 190]) == 0 && leap([190, 0, 191, 5, 192]) == 0)
+    }
+
     @Test func aLeadCountsWithoutALeaderAndAJumpForADay() {
         let hour: Int64 = 3_600_000_000_000
         var doubt = ClockDoubt()

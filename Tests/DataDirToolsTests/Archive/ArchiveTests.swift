@@ -30,6 +30,18 @@ import V3Store
         #expect(try site.state(.index(12)).contentHash == member.hashes[12])
     }
 
+    @Test func aGapAfterARestartIsReportedOnce() throws {
+        try member.run(1...2).run(3...4, archives: false).stop()
+        site.storage.inject(StorageFault(.open, on: ".klog", repeats: true, .fail(5)))
+        var count = 0
+        for _ in 1...2 {
+            _ = try member.rounds.run(to: member.mark(at: 4), nil) {
+                if case .gap = $0 { count += 1 }
+            }
+        }
+        #expect(count == 1)
+    }
+
     @Test func everyIndexIsRestoredFromTheArchiveAlone() throws {
         try member.run(1...5).run(6...8, archives: false)
         // The next run fetches what the last one had not archived. Its command gets a snapshot.

@@ -83,12 +83,10 @@ package struct ArchiveFolder<IO: FileStorage>: Sendable {
             .compactMap(ArchiveFile.init)
     }
 
-    /// Returns nil after two failed reads. Without a header, two histories can look alike.
-    func header(_ file: ArchiveFile) -> SnapshotHeader? {
-        func read() -> SnapshotHeader? {
-            try? SnapshotReader(path(of: file), storage: storage).header
+    func header(_ file: ArchiveFile) throws(BackupError) -> SnapshotHeader {
+        try BackupError.catching { () throws(SnapshotError) in
+            try SnapshotReader(path(of: file), storage: storage).header
         }
-        return read() ?? read()
     }
 
     /// Compares a file with its checksums, in constant memory.

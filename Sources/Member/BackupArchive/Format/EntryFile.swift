@@ -135,7 +135,7 @@ struct EntryReader<IO: FileStorage> {
                 guard let piece = try reader.next() else { return false }
                 buffer += piece
             } catch {
-                throw BackupError("\(error)")
+                throw BackupError(error)
             }
         }
         return true

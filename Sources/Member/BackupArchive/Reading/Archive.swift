@@ -97,6 +97,11 @@ package struct Archive<IO: FileStorage> {
         _ target: RestorePoint, of lineage: Lineage? = nil, _ progress: (any ReadProgress)? = nil
     ) throws(BackupError) -> RestoredState {
         guard !histories.all.isEmpty else { throw emptiness }
+        if let failure = histories.readFailure {
+            throw BackupError(
+                "\(path) may have more than one history: \(failure) If the error stays, specify "
+                    + "one of its directories.")
+        }
         if let lineage { return try load(target, inPastOf: lineage, progress) }
         let meanings = histories.meanings(of: target)
         guard let only = meanings.first else { throw .absence(of: target, in: path, histories.all) }

@@ -9,8 +9,9 @@ extension ArchiveFolder {
     func checkHasOneHistory() throws(BackupError) {
         let files = try files()
         var found: [(lineage: Lineage, first: ArchiveFile, last: ArchiveFile)] = []
+        var reads = RepeatedReads()
         for file in files where file.kind == .log {
-            guard let reader = try? EntryReader(file, in: self) else { continue }
+            guard let reader = reads.open(file, in: self) else { continue }
             let lineage = Lineage(cluster: reader.header.cluster, history: reader.label.history)
             if let place = found.firstIndex(where: { $0.lineage.mayBe(lineage) }) {
                 found[place].last = file

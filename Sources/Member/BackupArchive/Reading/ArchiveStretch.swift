@@ -15,7 +15,7 @@ struct ArchiveStretch<IO: FileStorage> {
     var begin: ArchivePoint { files[0].end }
     var snapshots: [ArchiveFile] { files.filter { $0.kind == .snapshot } }
     /// nil if the last file cannot be read.
-    var endHash: UInt64? { files.last.flatMap(folder.header)?.contentHash }
+    var endHash: UInt64? { files.last.flatMap { try? folder.header($0) }?.contentHash }
     var range: String { begin.range(to: end) }
 
     /// - Returns: `strays` are logs that continue nothing. Those before the first snapshot do not

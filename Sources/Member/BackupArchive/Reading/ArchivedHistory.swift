@@ -47,7 +47,7 @@ package final class ArchivedHistory<IO: FileStorage> {
                 + found.filter { $0.begin.matches(target) }
         }
         // A shorter copy stands in only if it lacks no write.
-        let hash = longest.files.last.flatMap(longest.folder.header)?.contentHash
+        let hash = longest.files.last.flatMap { try? longest.folder.header($0) }?.contentHash
         return stretches.filter {
             $0.end.index == end.index
                 || ($0.end.storeIndex == end.storeIndex && hash != nil && $0.endHash == hash)

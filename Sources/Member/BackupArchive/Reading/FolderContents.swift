@@ -2,17 +2,18 @@ import Cluster
 import Platform
 import RaftModel
 import StateMachine
-import StateRecovery
 import Storage
 import StorageIO
 
 /// The files of a folder, and the history that they belong to.
 struct FolderContents<IO: FileStorage> {
-    enum Kinship {
+    enum Kinship: Hashable {
         /// Both have the same entries at a common index.
         case proven
         /// They have no entry in common, and nothing contradicts one history.
         case plausible
+        /// Like `plausible`, but a read error may hide a contradiction.
+        case unread(String)
         case refuted
     }
 
@@ -28,6 +29,7 @@ struct FolderContents<IO: FileStorage> {
     private(set) var label = ArchiveLabel()
     /// False if no log can be read. `history` is then unknown, unless a snapshot was loaded.
     private(set) var isLabelled = false
+    private var reads = RepeatedReads()
 
     /// The clocks of two members may differ by so many nanoseconds.
     private static var skewMax: Int64 { 2_000_000_000 }
@@ -42,23 +44,25 @@ struct FolderContents<IO: FileStorage> {
         end.time = files.reduce(0) { max($0, $1.end.time) }
         (self.folder, self.files, self.end) = (folder, files, end)
         (stretches, strays) = ArchiveStretch.all(of: files, in: folder)
+        var reads = RepeatedReads()
         owner =
             folder.owner
-            ?? files.reduce(nil) { $0 ?? folder.header($1) }
+            ?? files.reduce(nil) { $0 ?? reads.header(of: $1, in: folder) }
             .map { WALMetadata(memberID: $0.member, clusterID: $0.cluster) }
             ?? WALMetadata(memberID: .none, clusterID: ClusterID(0))
+        self.reads = reads
         for file in files.reversed() where file.kind == .log {
-            guard let reader = try? EntryReader(file, in: folder) else { continue }
+            guard let reader = self.reads.open(file, in: folder) else { continue }
             (label, isLabelled) = (reader.label, true)
             return
         }
         guard let memory, let snapshot = stretches.last?.snapshots.last else { return }
-        let loaded = try? LoadedSnapshot.read(
-            folder.path(of: snapshot), storage: folder.storage, within: memory)
-        label.history = loaded?.image.history ?? .inherited
+        label.history = self.reads.history(of: snapshot, in: folder, within: memory) ?? .inherited
     }
 
     var history: ClusterHistory { label.history }
+    /// A read error that may have hidden the label.
+    var readFailure: String? { reads.failure }
     /// The retention does not change it.
     var beganAt: Int64 { folder.createdAt ?? files[0].end.time }
 
@@ -71,13 +75,15 @@ struct FolderContents<IO: FileStorage> {
         guard owner.clusterID == other.owner.clusterID,
             isNamedAlike || history == .inherited || other.history == .inherited
         else { return .refuted }
-        // One failed read must not hide a difference.
-        if let agrees = (try? agrees(with: other)) ?? (try? agrees(with: other)) {
+        var reads = reads
+        if let agrees = reads.attempt({ () throws(BackupError) in try agrees(with: other) }) {
             return agrees ? .proven : .refuted
         }
-        let isInOrder = end.index <= other.end.index ? leads(to: other) : other.leads(to: self)
+        let isInOrder =
+            end.index <= other.end.index ? leads(to: other, &reads) : other.leads(to: self, &reads)
         let hasDeparted = departs(from: other) || other.departs(from: self)
-        return isNamedAlike && isInOrder && !hasDeparted ? .plausible : .refuted
+        guard isNamedAlike, isInOrder, !hasDeparted else { return .refuted }
+        return (reads.failure ?? other.readFailure).map(Kinship.unread) ?? .plausible
     }
 
     private func departs(from other: Self) -> Bool {
@@ -101,11 +107,12 @@ struct FolderContents<IO: FileStorage> {
     }
 
     /// Within one history, terms, revisions and times never fall as the index rises.
-    private func leads(to other: Self) -> Bool {
+    private func leads(to other: Self, _ reads: inout RepeatedReads) -> Bool {
         guard let next = other.files.first(where: { $0.end.index >= end.index }),
             end.revision <= next.end.revision, end.storeIndex <= next.end.storeIndex
         else { return false }
-        guard let own = files.last.flatMap(folder.header), let later = other.folder.header(next)
+        guard let last = files.last, let own = reads.header(of: last, in: folder),
+            let later = reads.header(of: next, in: other.folder)
         else { return true }
         guard own.index < later.index else { return own.contentHash == later.contentHash }
         // Beside etcd, where histories have no names, the cluster's time stands still.

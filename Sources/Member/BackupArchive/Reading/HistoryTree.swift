@@ -10,6 +10,8 @@ package import StorageIO
 package struct HistoryTree<IO: FileStorage> {
     /// In the order in which they began.
     package let all: [ArchivedHistory<IO>]
+    /// A read error that may have made two histories look like one.
+    private(set) var readFailure: String?
     private var parents: [ObjectIdentifier: ArchivedHistory<IO>] = [:]
 
     /// - Parameter folders: the oldest first.
@@ -21,6 +23,8 @@ package struct HistoryTree<IO: FileStorage> {
             if let best = possible.last(where: { verdicts[$0].contains(.proven) }) ?? possible.last
             {
                 groups[best].append(folder)
+                guard !verdicts[best].contains(.proven) else { continue }
+                for case .unread(let text) in verdicts[best] { readFailure = text }
             } else {
                 groups.append([folder])
             }

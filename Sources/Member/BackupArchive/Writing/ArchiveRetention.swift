@@ -17,7 +17,7 @@ struct ArchiveRetention<IO: FileStorage> {
     ///
     /// - Parameter current: the member's folder. A full volume can keep it from beginning one.
     func prune(
-        before cutoff: Int64, of history: ClusterHistory, writing current: String?
+        before cutoff: Int64, now: Int64, of history: ClusterHistory, writing current: String?
     ) throws(BackupError) -> Int {
         let (all, hasUnreadFolder) = try readFolders()
         let tree = HistoryTree(all)
@@ -25,8 +25,11 @@ struct ArchiveRetention<IO: FileStorage> {
             all.first { $0.folder.name == current }
             ?? all.last { $0.folder.isOf(owner) && $0.history.mayBe(history) }
         guard let newest, let line = tree.history(of: newest) else { return 0 }
-        for own in line.folders.reversed() where own.folder.isOf(owner) {
-            guard let base = base(of: own, cutoff) else { continue }
+        let folders = line.folders.filter { $0.folder.isOf(owner) }
+        let leap = ClockDoubt.leap(in: folders.flatMap(\.files).map(\.end.time), now: now)
+        let cutoff = max(0, cutoff) - leap
+        for own in folders.reversed() {
+            guard let base = base(of: own, cutoff, now: now) else { continue }
             // The last log names the folder's history.
             let label = own.files.last { $0.kind == .log }
             let old = own.files.prefix { $0.end != base.end }.filter { $0 != label }
@@ -67,8 +70,11 @@ struct ArchiveRetention<IO: FileStorage> {
     }
 
     /// Returns the snapshot from which the cutoff is restored.
-    private func base(of contents: FolderContents<IO>, _ cutoff: Int64) -> ArchiveFile? {
-        sent(contents).last { $0.kind == .snapshot && $0.end.time <= cutoff }
+    private func base(of contents: FolderContents<IO>, _ cutoff: Int64, now: Int64) -> ArchiveFile?
+    {
+        // A clock that was behind dates a snapshot before the files that precede it.
+        sent(contents).prefix { $0.end.time <= cutoff || $0.end.time > now }
+            .last { $0.kind == .snapshot && $0.end.time <= cutoff }
     }
 
     /// Returns the files before the first one that waits for the command.

@@ -36,6 +36,8 @@ package final class ArchiveRounds<IO: FileStorage> {
     package private(set) var archived: ArchiveMark?
     /// Whether the next round should bring its state.
     package private(set) var wantsSnapshot = true
+    /// Each round finds a gap again until a snapshot follows it.
+    private var lastGap: String?
 
     let writer: ArchiveWriter<IO>
     private let retention: (age: Int64, policy: ArchiveRetention<IO>)?
@@ -112,7 +114,9 @@ package final class ArchiveRounds<IO: FileStorage> {
         case .wrote(let file): wrote(file)
         case .unchanged: break
         case .needsSnapshot(let reason):
-            if let reason { report(.gap(reason: reason)) }
+            if let reason, exchange(&lastGap, with: reason) != reason {
+                report(.gap(reason: reason))
+            }
             wantsSnapshot = true
             guard let state else { return false }
             wrote(try writer.begin(at: mark, state.next))
@@ -130,7 +134,7 @@ package final class ArchiveRounds<IO: FileStorage> {
         prunedAt = now
         do throws(BackupError) {
             let count = try policy.prune(
-                before: now - age - min(now, mark.clockLead), of: mark.history,
+                before: now - age - min(now, mark.clockLead), now: now, of: mark.history,
                 writing: writer.folder?.name)
             if count > 0 { report(.pruned(fileCount: count)) }
         } catch {

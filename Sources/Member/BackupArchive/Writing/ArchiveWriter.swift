@@ -51,8 +51,8 @@ final class ArchiveWriter<IO: FileStorage> {
         }
         if let folder, last == nil, (try? storage.kind(of: folder.path)) == nil { close() }
         if folder != nil, !label.history.mayBe(mark.history) { abandonFolder() }
-        if folder == nil { try open(for: mark) }
-        guard let folder, let last else { return .needsSnapshot(reason: nil) }
+        let gap = folder == nil ? try open(for: mark) : nil
+        guard let folder, let last else { return .needsSnapshot(reason: gap) }
         label.history = mark.history
         label.stamps = mark.stamps.filter { $0.index >= last.end.index }
         guard mark.point.index > last.end.index else {
@@ -157,8 +157,8 @@ final class ArchiveWriter<IO: FileStorage> {
 
     // MARK: Folders
 
-    /// Continues this member's newest folder if its log does.
-    private func open(for mark: ArchiveMark) throws(BackupError) {
+    /// Continues this member's newest folder if its log does. Returns why entries stay unarchived.
+    private func open(for mark: ArchiveMark) throws(BackupError) -> String? {
         // A directory that vanishes later may be on a volume that comes back.
         if !hasCreatedArchive {
             try BackupError.catching { () throws(StorageError) in
@@ -171,18 +171,28 @@ final class ArchiveWriter<IO: FileStorage> {
         // A failed first snapshot leaves a folder without files, and can leave a large part.
         let unused = Set(folders.filter { (try? $0.files()) == [] && !$0.isLocked }.map(\.name))
         for folder in folders where unused.contains(folder.name) { folder.removeRest() }
+        var gap: String?
         for folder in folders.reversed() where continuesFolder && !unused.contains(folder.name) {
-            guard let contents = try FolderContents(folder, loadingWithin: nil),
-                contents.history.mayBe(mark.history)
-            else { continue }
+            guard let contents = try FolderContents(folder, loadingWithin: nil) else { continue }
+            guard contents.history.mayBe(mark.history) else {
+                if contents.readFailure != nil { gap = gap ?? Self.gap(after: contents, mark) }
+                continue
+            }
             // One failed read must not leave the entries since the folder's end unarchived.
             let log = log(upTo: mark)
             let continues = log.continues(contents) ?? log.continues(contents)
             label.departedIndex =
                 continues == false ? contents.end.index : contents.label.departedIndex
             if continues == true { try resume(contents) }
-            return
+            return gap ?? (continues == nil ? Self.gap(after: contents, mark) : nil)
         }
+        return gap
+    }
+
+    private static func gap(after contents: FolderContents<IO>, _ mark: ArchiveMark) -> String? {
+        guard contents.end.index < mark.point.index else { return nil }
+        return "the entries after \(contents.end.index) cannot be archived: the log lacks the "
+            + "last entries of \(contents.folder.path), or they cannot be read"
     }
 
     /// After a missing file, the log is archived again from there.

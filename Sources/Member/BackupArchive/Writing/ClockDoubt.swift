@@ -23,4 +23,18 @@ package struct ClockDoubt {
         lastLead = overCluster ?? lastLead
         return max(jump, lastLead ?? .max)
     }
+
+    /// Returns the longest gap between these times that took over a day, and ended in the last
+    /// one. A jump looks like that if the member has restarted since.
+    static func leap(in times: [Int64], now: Int64) -> Int64 {
+        var (latest, longest) = (Int64?.none, Int64(0))
+        // A file can lack its time, or have that of a leader whose clock is ahead.
+        for time in times where time > 0 && time &- now < day {
+            if let latest, time - latest > day, now &- time < day {
+                longest = max(longest, time - latest)
+            }
+            latest = max(latest ?? time, time)
+        }
+        return longest
+    }
 }
