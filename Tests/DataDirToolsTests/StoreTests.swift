@@ -377,12 +377,17 @@ import Testing
         #expect(saved.text.contains("may be missing"), "\(saved.text)")
     }
 
-    @Test func aSnapshotIsNotMixedWithAnotherClustersLog() throws {
+    @Test(arguments: [false, true]) func aRestoreIsNotMixedWithTheOldLog(hasSameIDs: Bool) throws {
         let member = try MemberFixture()
         try member.fill(3, second: 1)
         var (backup, restoration) = (Backup(), Restoration())
         (restoration.source, restoration.target) = (member.path, "\(member.directory.path)/new")
         (restoration.name, restoration.initialCluster) = ("m1", "m1=http://127.0.0.1:7002")
+        if hasSameIDs {
+            (restoration.token, restoration.initialCluster) = (
+                "fixture", "m1=http://127.0.0.1:7001"
+            )
+        }
         _ = try Captured.run { [restoration] output, progress throws(DumpError) in
             try restoration.run(PosixStorage(), output, progress)
         }
@@ -394,7 +399,8 @@ import Testing
                 try backup.run(PosixStorage(), output, progress)
             }
         }
-        #expect(error?.description.contains("belongs to cluster") == true)
+        let reason = hasSameIDs ? "is from a restore" : "belongs to cluster"
+        #expect(error?.description.contains(reason) == true)
     }
 
     @Test(arguments: Flaw.allCases) func aCopyOfAFlawedMemberHasANote(_ flaw: Flaw) throws {

@@ -110,6 +110,18 @@ struct ReadErrorTests {
             """)
     }
 
+    @Test func anUnreadableRestoreIsNotSkipped() throws {
+        try ScriptedHost.expect(
+            """
+            up; for n in $(seq 20); do etcdctl put k $n; done; down
+            kvd-dump restore default.etcd --to new --name default \\
+                --initial-cluster default=http://localhost:2380
+            rm -r default.etcd; up; down; cp new/member/snap/*.ksnap default.etcd/member/snap
+            \(failing("", with: EIO, period: 1))
+            SHIM_PATHS="*/$(basename new/member/snap/*.ksnap)"; refused EIO $wrapper kvd
+            """)
+    }
+
     @Test func aReadErrorEndsARestoreWithoutAGuess() throws {
         try ScriptedHost.expect(
             """

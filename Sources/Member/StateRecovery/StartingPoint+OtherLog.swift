@@ -21,7 +21,8 @@ extension StartingPoint {
                 skipped = try snapshots.state(of: name, within: memory)
             } catch {
                 // A copy's own later snapshot need not fit beside its state.
-                if directory.hasNeverStarted, name.format == .kvd { throw error }
+                let isNew = directory.hasNeverStarted && name.format == .kvd
+                if isNew || error.mayPass { throw error }
             }
             guard let skipped, skipped.hasOnlyUnstartedMembers,
                 name.format == .etcd || skipped.history.isRestored(as: name)

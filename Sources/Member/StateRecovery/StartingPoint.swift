@@ -137,12 +137,12 @@ struct StartingPoint<IO: FileStorage> {
             return
         }
         throw RecoveryError(
-            "etcdserver",
-            """
-            \(directory.snapPath)/\(name) belongs to cluster \(cluster), but the log in \
-            \(directory.walPath) to cluster \(log.metadata.clusterID): one of the two does not \
-            belong here. Move the snapshot out of the directory, or check --data-dir and --wal-dir
-            """)
+            partialRestore: """
+                \(directory.snapPath)/\(name) belongs to cluster \(cluster), but the log in \
+                \(directory.walPath) to cluster \(log.metadata.clusterID): one of the two does not \
+                belong here. Move the snapshot out of the directory, or check --data-dir and \
+                --wal-dir
+                """)
     }
 
     /// A restored snapshot can have the index and term of an entry in the old log. Its own log

@@ -36,6 +36,24 @@ package struct MemberFiles: Equatable, Sendable {
                 + "that, and try again.")
     }
 
+    /// Throws if the dir is from a restore, and `--wal-dir` names the log from before it.
+    func checkLogIsRestored(_ storage: some FileStorage, _ progress: Progress) throws(DumpError) {
+        // Each start of kvd makes a vote record, and etcd's tool restores in term 1.
+        guard let memberPath, let votePath, walPath != "\(memberPath)/wal",
+            "/\(memberPath)".hasSuffix("/member"), storage.lacks(votePath),
+            let newest = try snapshots(storage).names.first,
+            newest.format == .kvd || newest.term == 1
+        else { return }
+        do throws(RecoveryError) {
+            try StartPreview.checkSnapshot(
+                parentPath(of: memberPath), walPath: walPath, within: progress.memory,
+                storage: storage)
+        } catch {
+            // The readers of the files report all other faults.
+            if error.isPartialRestore { throw DumpError("\(error).") }
+        }
+    }
+
     /// Readers of the log report a directory that cannot be listed.
     private static func isBeingReplaced(_ walPath: String, _ storage: some FileStorage) -> Bool {
         (try? LogReplacement.interrupted(in: walPath, storage: storage)) != nil

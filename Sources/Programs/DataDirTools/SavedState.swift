@@ -20,6 +20,7 @@ struct SavedState {
         _ storage: some FileStorage, _ progress: Progress
     ) throws(DumpError) -> SavedState {
         let files = try MemberFiles.find(path, wal: wal, storage: storage)
+        try files.checkLogIsRestored(storage, progress)
         // Before the log, which then contains what a running member has applied.
         let mark = try files.mark(storage)
         if archive == nil,

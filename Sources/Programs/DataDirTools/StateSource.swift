@@ -43,6 +43,7 @@ struct StateSource {
             return try ArchiveSource(path, storage).load(options, progress)
         }
         let files = try MemberFiles.find(path, wal: wal, storage: storage)
+        if options.target == .end { try files.checkLogIsRestored(storage, progress) }
         guard let archive else {
             let source = try load(files, options, storage, progress)
             try options.lineage?.check(
