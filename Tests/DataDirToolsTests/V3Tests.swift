@@ -124,7 +124,7 @@ import V3Store
     @Test func aRaisedRevisionIsCompacted() throws {
         let keys = try restore { ($0.revisionBump, $0.marksCompacted) = (1000, true) }.keys
         #expect(keys.revision == 1006 && keys.compactRevision == 1006 && keys.keyCount == 2)
-        for (bump, marks) in [(5, false), (0, true), (Int64.max, true)] {
+        for (bump, marks) in [(5, false), (0, true), (Int64.max, true), (1 << 62 - 1000, true)] {
             let error = #expect(throws: DumpError.self) {
                 try restore { ($0.revisionBump, $0.marksCompacted) = (bump, marks) }
             }

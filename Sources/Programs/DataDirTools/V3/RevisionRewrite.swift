@@ -36,7 +36,8 @@ enum RevisionRewrite {
 
     /// Raises the revision, and compacts there.
     static func bump(_ view: V3View, by amount: Int64) throws(DumpError) -> V3View {
-        let room = RevisionBuilder.revisionMax - view.keys.revision
+        // Later writes need revisions, too: a snapshot beyond the limit could not be loaded.
+        let room = max(0, RevisionBuilder.revisionMax - (1 << 48) - view.keys.revision)
         guard amount <= room else { throw .usage("--bump-revision can be at most \(room).") }
         let revision = view.keys.revision + amount
         var builder = RevisionBuilder(compactRevision: revision)
