@@ -101,6 +101,22 @@ import Testing
             "/app/a 0 0\n/app/held 1 1\n/app/lock 0 1\n")
     }
 
+    /// After a stall, the time is later than both writes, and nothing differs.
+    @Test(arguments: [2, 3]) func anUndoToARelativeTimeCanBeRepeated(_ api: Int) throws {
+        let (cluster, kvctl) = try KvctlSession.started()
+        defer { withExtendedLifetime(cluster) {} }
+        try kvctl.expect(
+            """
+            export KVCTL_API=\(api)
+            for try in $(seq 10); do
+                kvctl set /app/a 1; sleep 4; kvctl set /app/a 2
+                kvctl undo /app --to '2s ago' -y >plan 2>said; grep -q 'to repeat' said && break
+            done
+            kvctl set /app/a 3; eval "$(sed -n 's/.*interruption: //p' said) -y" >plan
+            kvctl get /app/a
+            """, "1\n")
+    }
+
     @Test func aDirectoryOlderThanTheHistoryNeedsTheLog() throws {
         let (cluster, kvctl) = try KvctlSession.started(
             extra: KvctlSession.calm + ["--history-events", "2"])

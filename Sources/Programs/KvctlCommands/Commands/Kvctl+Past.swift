@@ -164,6 +164,11 @@ extension Kvctl {
             guard try confirmation.ask("Make these changes?") else { return }
             // This comes first, so that it is also there after an interruption.
             say("To take this back: \(command(backTo: present.number))")
+            // A relative time moves on, and could reach the damage.
+            if to?.contains("ago") == true {
+                let words = command(readingFrom: from, to: "\(past.number)")
+                Console.note("kvctl: to repeat this after an interruption: \(Self.line(words))")
+            }
             let missed = try await target.write(plan.writes, ttl: revive)
             say("Changed \(plan.writes.count - missed.count) of \(plan.writes.count).")
             for miss in missed { Console.note("kvctl: \(miss.text)") }
@@ -196,12 +201,17 @@ extension Kvctl {
         }
 
         private func command(backTo number: UInt64) -> String {
-            command(["--to", "\(number)", "--prune"]).map(ByteText.shellWord).joined(separator: " ")
+            Self.line(command(["--to", "\(number)", "--prune"]))
+        }
+
+        private static func line(_ words: [String]) -> String {
+            words.map(ByteText.shellWord).joined(separator: " ")
         }
 
         /// This command without `--yes`.
-        private func command(readingFrom path: String) -> [String] {
-            var options = ["--from", path]
+        private func command(readingFrom path: String?, to: String?) -> [String] {
+            var options = path.map { ["--from", $0] } ?? []
+            if let walDir { options += ["--wal-dir", walDir] }
             if let to { options += ["--to", to] }
             if let revive { options += ["--revive", "\(revive)"] }
             if prune { options.append("--prune") }
@@ -273,7 +283,7 @@ extension Kvctl {
                     from: path, wal: walDir, at: point, of: lineage, isV3: connection.isV3,
                     storage: PosixStorage(), where: target.covers)
             } catch {
-                var failure = CommandError(error, of: command(readingFrom: path))
+                var failure = CommandError(error, of: command(readingFrom: path, to: to))
                 if error.cause?.kind == .otherHistory {
                     failure.description += "\nTo use its keys anyway, add --other-history."
                 }
