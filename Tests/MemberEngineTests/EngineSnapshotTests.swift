@@ -127,6 +127,17 @@ import Testing
         #expect(cluster.members[follower].discardedCount == 1)
     }
 
+    @Test func aSnapshotThatIsNotNeededIsDiscarded() throws {
+        let (cluster, leader) = try EngineCluster.started(size: 3)
+        let (node, image) = (cluster.members[(leader + 1) % 3], cluster[leader].state.image())
+        // The term has changed during the transfer.
+        var message = Message(.snapshot, from: cluster.ids[leader], term: 1)
+        message.snapshot = Snapshot(metadata: image.metadata)
+        let received = ReceivedSnapshot(metadata: image.metadata, image: image, stateBytes: 0)
+        node.driver?.passToRaft(received, message)
+        #expect(node.installedCount == 0 && node.discardedCount == 1)
+    }
+
     private func startedWithoutSnapshots() throws -> (EngineCluster, leader: Int) {
         try EngineCluster.started(size: 3) { ($0.trimLogBytes, $0.catchUpEntries) = (1000, 5) }
     }

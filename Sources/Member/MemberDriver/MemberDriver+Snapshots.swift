@@ -319,6 +319,7 @@ extension MemberDriver {
                 """
                 the leader's snapshot at index \(snapshot.metadata.index) was not needed any more
                 """)
+            io.discard([Garbage(unused: snapshot.image)])
         }
         needsTurn()
     }

@@ -38,10 +38,17 @@ package struct StateChanges: Sendable {
 
 /// Removed keys that take long to free. Their owner releases them on a thread that can block.
 package struct Garbage: Sendable {
-    let v2Content: RemovedContent
+    let v2Content: RemovedContent?
     let v3: RevisionView?
+    var image: StateImage?
 
     package var isOfV3: Bool { v3 != nil }
+}
+
+extension Garbage {
+    package init(unused image: StateImage) {
+        self.init(v2Content: nil, v3: nil, image: image)
+    }
 }
 
 /// Brings garbage to another thread. The sender keeps no reference, so it is never the last owner.
