@@ -79,7 +79,8 @@ import Testing
         try #require(cluster.tick(until: { cluster.leader != nil }))
         for _ in 0..<10 { cluster.tick() }
         if restarts { _ = try outage(of: cluster, seconds: 1) { cluster.wallErrors = [:] } }
-        cluster.wallErrors = [:]
+        // Of three, the leader keeps its wrong clock.
+        cluster.wallErrors = cluster.wallErrors.filter { size > 1 && $0.key == cluster.leader }
         for _ in 0..<10 { cluster.tick() }
         let (leader, start) = (try #require(cluster.leader), cluster.monotonic)
         _ = cluster.put("/lock", "v", on: leader, ttlSeconds: 30)

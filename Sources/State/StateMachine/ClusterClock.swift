@@ -72,9 +72,9 @@ package struct ClusterClock: Sendable {
         hasRunWithLeader = true
         // Machines without a hardware clock start in 1970, where the store ignores a new key's TTL.
         if time < TimeToLive.expirationMin, let quorumWall,
-            min(wall, quorumWall) >= TimeToLive.expirationMin
+            quorumWall >= TimeToLive.expirationMin
         {
-            time = min(wall, quorumWall)
+            time = wall < TimeToLive.expirationMin ? quorumWall : min(wall, quorumWall)
             base = (time, monotonic)
         }
         if term != ledTerm { (ledTerm, base) = (term, (time, monotonic)) }
