@@ -55,9 +55,12 @@ import V3Store
     @Test func aJumpDuringARestartCountsAfterADay() throws {
         let (member, day) = (try pruning(ArchivingMember(site, name: 1)).run(1...7), 86_400)
         member.stop()
-        try member.run(9 * day...9 * day + 3)
+        site.storage.inject(StorageFault(.rename, repeats: true, .fail(5)))
+        #expect(throws: BackupError.self) { try member.run(9 * day...9 * day) }
+        site.storage.removeFaults()
+        try member.run(9 * day + 1...9 * day + 3)
         #expect(try site.state(.index(5)).contentHash == member.hashes[5])
-        try member.run(10 * day + 1...10 * day + 3)
+        try member.run(10 * day + 2...10 * day + 4)
         #expect(site.refusal(.index(5)).contains("does not have that point"))
     }
 

@@ -16,8 +16,10 @@ struct ArchiveRetention<IO: FileStorage> {
     /// reaches back to the cutoff.
     ///
     /// - Parameter current: the member's folder. A full volume can keep it from beginning one.
+    /// - Parameter since: the time of this process's first pass, which no file may have yet.
     func prune(
-        before cutoff: Int64, now: Int64, of history: ClusterHistory, writing current: String?
+        before cutoff: Int64, now: Int64, since: Int64, of history: ClusterHistory,
+        writing current: String?
     ) throws(BackupError) -> Int {
         let (all, hasUnreadFolder) = try readFolders()
         let tree = HistoryTree(all)
@@ -26,7 +28,7 @@ struct ArchiveRetention<IO: FileStorage> {
             ?? all.last { $0.folder.isOf(owner) && $0.history.mayBe(history) }
         guard let newest, let line = tree.history(of: newest) else { return 0 }
         let folders = line.folders.filter { $0.folder.isOf(owner) }
-        let leap = ClockDoubt.leap(in: folders.flatMap(\.files).map(\.end.time), now: now)
+        let leap = ClockDoubt.leap(in: folders.flatMap(\.files).map(\.end.time) + [since], now: now)
         let cutoff = max(0, cutoff) - leap
         for own in folders.reversed() {
             guard let base = base(of: own, cutoff, now: now) else { continue }
@@ -34,7 +36,8 @@ struct ArchiveRetention<IO: FileStorage> {
             let label = own.files.last { $0.kind == .log }
             let old = own.files.prefix { $0.end != base.end }.filter { $0 != label }
             // An unread folder may show that an ancestor went on, or has another child.
-            let ancestors = hasUnreadFolder ? [] : supersededFolders(before: line, tree)
+            let isUnsure = hasUnreadFolder || tree.readFailure != nil
+            let ancestors = isUnsure ? [] : supersededFolders(before: line, tree)
             let others = (predecessors(of: own, in: line) + ancestors).filter {
                 $0.folder.name != current && $0.end.time < cutoff && sent($0) == $0.files
                     && $0.isLabelled && !$0.folder.isLocked

@@ -38,6 +38,7 @@ package final class ArchiveRounds<IO: FileStorage> {
     package private(set) var wantsSnapshot = true
     /// Each round finds a gap again until a snapshot follows it.
     private var lastGap: String?
+    private var firstPrunedAt: Int64?
 
     let writer: ArchiveWriter<IO>
     private let retention: (age: Int64, policy: ArchiveRetention<IO>)?
@@ -131,11 +132,11 @@ package final class ArchiveRounds<IO: FileStorage> {
         let now = mark.header.createdAt
         let pause = min(isUrgent ? 10_000_000_000 : Self.day / 24, age / 4)
         guard abs(now - prunedAt) >= pause else { return }
-        prunedAt = now
+        (prunedAt, firstPrunedAt) = (now, firstPrunedAt ?? now)
         do throws(BackupError) {
             let count = try policy.prune(
-                before: now - age - min(now, mark.clockLead), now: now, of: mark.history,
-                writing: writer.folder?.name)
+                before: now - age - min(now, mark.clockLead), now: now, since: firstPrunedAt ?? now,
+                of: mark.history, writing: writer.folder?.name)
             if count > 0 { report(.pruned(fileCount: count)) }
         } catch {
             report(.notPruned(error))

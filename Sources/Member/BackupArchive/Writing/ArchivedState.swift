@@ -30,7 +30,9 @@ package final class ArchivedState: Sendable {
 
     /// Returns the next piece of the snapshot, or nil at its end.
     func next() throws(BackupError) -> [UInt8]? {
-        usedAt.store(MachineClock.monotonicNanoseconds, ordering: .relaxed)
+        // On a busy machine, the first piece's sort can take longer than a stalled disk may.
+        usedAt.store(.max, ordering: .relaxed)
+        defer { usedAt.store(MachineClock.monotonicNanoseconds, ordering: .relaxed) }
         return try encoding.withLock { encoding throws(BackupError) in
             guard let running = encoding else {
                 throw BackupError("a snapshot was abandoned because the archive's disk stalled")
