@@ -4,7 +4,9 @@ import CKvd
 ///
 /// The events are in chunks of 1024. Each chunk also has two hashes of every event's key
 /// (`PathSignature`). A late watcher's first event is found by scanning these 12 bytes per event,
-/// which takes about 100 µs for 100,000 events. Copying the history is cheap.
+/// which takes about 100 µs for 100,000 events. A chunk that is often scanned in vain gets a
+/// `PathFilter`, so that the watchers of a lost member can all come at once. Writes do not pay for
+/// that. Copying the history is cheap.
 package struct EventHistory: Sendable {
     fileprivate struct Chunk {
         static let capacity = 1024
@@ -14,6 +16,9 @@ package struct EventHistory: Sendable {
         var exact: [UInt32] = []
         /// `PathSignature.ancestry`.
         var ancestry: [UInt64] = []
+        /// The scans of the full chunk, from its start, that have found nothing.
+        var missCount = 0
+        var filter: PathFilter?
 
         init() {
             events.reserveCapacity(Self.capacity)
@@ -35,6 +40,8 @@ package struct EventHistory: Sendable {
     package private(set) var bytesCount = 0
     /// The index of the newest event, or the store's index if there is none.
     package private(set) var lastIndex: UInt64
+    /// The chunks that searches have scanned.
+    private(set) var scannedCount = 0
 
     /// The keys of the events before `oldestIndex`.
     package internal(set) var dropped: DroppedEventIndex
@@ -155,16 +162,27 @@ extension EventHistory {
         private func mayLieBelow(_ exact: UInt32) -> Bool {
             lineage.isEmpty || lineage.contains(exact)
         }
+
+        fileprivate func mayMatch(in filter: PathFilter) -> Bool {
+            if filter.mayHave(signature.exact, as: .key) { return true }
+            if isRecursive, filter.mayHave(signature.exact, as: .ancestor) { return true }
+            guard filter.hasRemovedDirectories else { return false }
+            return lineage.isEmpty || lineage.contains { filter.mayHave($0, as: .removedDirectory) }
+        }
     }
 
     /// Returns the first event at or after `index` that matches. `index` must not be before
     /// `oldestIndex`.
-    func first(_ query: Query, from index: UInt64) -> Event? {
+    mutating func first(_ query: Query, from index: UInt64) -> Event? {
         precondition(index >= oldestIndex)
         guard index <= lastIndex else { return nil }
         var (chunk, slot) = position(of: index)
         while chunk < chunks.count {
-            if let event = chunks[chunk].first(query, from: slot) { return event }
+            if chunks[chunk].filter.map(query.mayMatch(in:)) ?? true {
+                scannedCount += 1
+                if let event = chunks[chunk].first(query, from: slot) { return event }
+                if slot == 0, chunks[chunk].lacksFilter { chunks[chunk].missed() }
+            }
             chunk += 1
             slot = 0
         }
@@ -174,6 +192,18 @@ extension EventHistory {
 
 extension EventHistory.Chunk {
     fileprivate static let prefetchCount = 8
+    /// Making a filter takes as long as about so many scans.
+    private static let missesMax = 32
+
+    fileprivate var lacksFilter: Bool { filter == nil && events.count == Self.capacity }
+
+    fileprivate mutating func missed() {
+        missCount += 1
+        guard missCount == Self.missesMax else { return }
+        var made = PathFilter()
+        for case let event? in events where !event.isRefresh { made.add(event) }
+        filter = made
+    }
 
     /// The oldest events have left the processor's cache. This fetches the events of the group
     /// after the next, and the nodes of the next group.

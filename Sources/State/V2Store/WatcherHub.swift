@@ -124,6 +124,8 @@ struct WatcherHub {
             watchers[node][slot] = last
             locations[last.id] = Location(node: node, slot: slot)
         }
+        // Node ids are reused, so in time each could keep the list of a crowd.
+        if watchers[node].isEmpty, watchers[node].capacity > 64 { watchers[node] = [] }
     }
 
     // MARK: - Events

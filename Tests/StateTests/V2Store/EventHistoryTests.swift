@@ -64,7 +64,7 @@ import Testing
         let store = store(eventsMax: 700)
         var requests = RandomRequests(seed: 4)
         for _ in 0..<2_500 { _ = Seen.apply(requests.next(index: store.currentIndex), to: store) }
-        let history = store.history
+        var history = store.history
         #expect(history.count == 700)
         for _ in 0..<1_500 {
             let path = requests.path()
@@ -82,6 +82,42 @@ import Testing
                     #expect(found == expected, "\(path) \(isRecursive) since \(since)")
                 }
             }
+        }
+    }
+
+    /// Chunk 2 has the only events that concern the last searches.
+    @Test func aCrowdOfLateWatchersSkipsChunksAndMissesNothing() throws {
+        let store = store(eventsMax: 10_000)
+        let (deep, later) = (String(repeating: "/d", count: 40), StoreText.start + 1_000)
+        try store.set("/1/quiet/alive", expiration: later)
+        try store.set("/1/gone/a/b")
+        var indices: [UInt64] = []
+        for number in 0..<5_000 {
+            try store.set("/1/busy/\(number)")
+            try store.set("/1/quiet/alive", expiration: later, refresh: true)
+            guard number == 1_200 else { continue }
+            indices = [try store.set("/1/x/y/z").index]
+            indices.append(try store.delete("/1/gone", recursive: true).index)
+        }
+        func first(_ path: String, recursive: Bool) throws -> UInt64? {
+            defer { store.cancelWatch(WatcherID(1)) }
+            return try store.watch(path, 1, recursive: recursive, since: 10).events.first?.index
+        }
+        for _ in 0..<32 { #expect(try first("/1/quiet", recursive: true) == nil) }
+        let before = store.history.scannedCount
+        for number in 0..<100 {
+            #expect(try first("/1/quiet", recursive: true) == nil)
+            #expect(try first("/1/quiet/\(number)", recursive: false) == nil)
+        }
+        // The first and the last of the ten chunks have no filter.
+        #expect(store.history.scannedCount - before < 200 * 3)
+
+        #expect(try first("/1/x/y/z", recursive: false) == indices[0])
+        #expect(try first("/1/x/y/z", recursive: true) == indices[0])
+        #expect(try first("/1/x", recursive: true) == indices[0])
+        #expect(try first("/1/x", recursive: false) == nil)
+        for path in ["/1/gone", "/1/gone/a/b", "/1/gone" + deep] {
+            #expect(try first(path, recursive: false) == indices[1])
         }
     }
 
