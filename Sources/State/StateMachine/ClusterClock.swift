@@ -65,6 +65,7 @@ package struct ClusterClock: Sendable {
     ) -> Int64 {
         leaderOffset = nil
         var time = asLeader(monotonic: monotonic, wall: wall)
+        let syncedAtWall = wasWallUnset ? nil : syncedAtWall
         if !hasRunWithLeader, let synced, let syncedAtWall, let quorumWall {
             // A snapshot holds this machine's wall time, so its own clock counts in any case.
             time = max(time, synced &+ (min(wall, quorumWall) &- syncedAtWall))
@@ -79,6 +80,12 @@ package struct ClusterClock: Sendable {
         }
         if term != ledTerm { (ledTerm, base) = (term, (time, monotonic)) }
         return time
+    }
+
+    /// The decades since such a time would count as an outage, and end every TTL.
+    private var wasWallUnset: Bool {
+        guard let synced, let syncedAtWall else { return false }
+        return syncedAtWall < TimeToLive.expirationMin && synced >= TimeToLive.expirationMin
     }
 
     /// Applies a SYNC.

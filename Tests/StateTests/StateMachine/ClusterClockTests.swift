@@ -21,6 +21,17 @@ import Testing
         #expect(after == 103 * second)
     }
 
+    @Test(arguments: [false, true]) func theTimeSinceAnUnsetClockIsNoOutage(hasSync: Bool) {
+        var clock = ClusterClock()
+        let time = 1_800_000_000 * second
+        clock.restored(syncTime: time, monotonic: 0)
+        clock.snapshotWasWritten(atWall: 1000 * second)
+        let stamp = WallStamp(offset: 1000 * second - time, bound: 1000 * second)
+        if hasSync { clock.applied(syncTime: time, stamp: stamp, term: 1, monotonic: 0) }
+        let wall = time + 5 * second
+        #expect(clock.lead(term: 2, monotonic: 0, wall: wall, quorumWall: wall) == time)
+    }
+
     @Test func neverRunsBackwards() {
         var clock = ClusterClock()
         clock.applied(syncTime: 100 * second, term: 1, monotonic: 0)
