@@ -152,6 +152,40 @@ import V3Store
         #expect(try site.storage.list(site.path).count == 3)
     }
 
+    @Test func anEarlierHistoryStaysWhileItsLogsCannotBeRead() throws {
+        let earlier = try pruning(ArchivingMember(site)).run(1...7, value: "b")
+        let folder = try earlier.folder
+        earlier.stop()
+        let files = try folder.files()
+        for log in files where log.kind == .log {
+            site.storage.inject(
+                StorageFault(.read, on: folder.path(of: log), repeats: true, .fail(5)))
+        }
+        try pruning(ArchivingMember(site)).run(11...18, archives: false).run(19...21)
+        site.storage.removeFaults()
+        #expect(try folder.files() == files)
+    }
+
+    @Test func anEarlierHistoryStaysWhileTheCurrentFolderCannotBeListed() throws {
+        let earlier = try pruning(ArchivingMember(site, name: 1)).run(1...7, value: "b")
+        let folder = try earlier.folder
+        earlier.stop()
+        let member = try ArchivingMember(site, name: 1).run(11...12)
+        let (files, current) = (try folder.files(), try member.folder.name)
+        site.storage.inject(StorageFault(.list, on: current, repeats: true, .fail(5)))
+        let header = member.mark(at: 12).header
+        let retention = ArchiveRetention(
+            archive: site.path,
+            owner: WALMetadata(memberID: header.member, clusterID: header.cluster),
+            keepsUnsent: false, storage: site.storage)
+        let now = time(second: 20)
+        _ = try retention.prune(
+            before: time(second: 12), now: now, since: now, of: member.state.history,
+            writing: current)
+        site.storage.removeFaults()
+        #expect(try folder.files() == files)
+    }
+
     /// Only a log names a history without a load. This snapshot fits before the parent's files.
     @Test func aFolderWithoutALogStays() throws {
         let stranger = try ArchivingMember(site, name: 7).run(1...1, value: "b")

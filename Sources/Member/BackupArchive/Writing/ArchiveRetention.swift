@@ -27,16 +27,20 @@ struct ArchiveRetention<IO: FileStorage> {
             all.first { $0.folder.name == current }
             ?? all.last { $0.folder.isOf(owner) && $0.history.mayBe(history) }
         guard let newest, let line = tree.history(of: newest) else { return 0 }
+        // The current folder may be of another history than the one that was found in its place.
+        if hasUnreadFolder, let current, newest.folder.name != current { return 0 }
         let folders = line.folders.filter { $0.folder.isOf(owner) }
         let leap = ClockDoubt.leap(in: folders.flatMap(\.files).map(\.end.time) + [since], now: now)
         let cutoff = max(0, cutoff) - leap
+        // An unread folder may show that an ancestor went on, or has another child.
+        let isUnsure = hasUnreadFolder || tree.readFailure != nil
         for own in folders.reversed() {
+            let isNewest = own.folder.name == newest.folder.name
+            if isUnsure, !isNewest, own.kinship(with: newest) != .proven { continue }
             guard let base = base(of: own, cutoff, now: now) else { continue }
             // The last log names the folder's history.
             let label = own.files.last { $0.kind == .log }
             let old = own.files.prefix { $0.end != base.end }.filter { $0 != label }
-            // An unread folder may show that an ancestor went on, or has another child.
-            let isUnsure = hasUnreadFolder || tree.readFailure != nil
             let ancestors = isUnsure ? [] : supersededFolders(before: line, tree)
             let others = (predecessors(of: own, in: line) + ancestors).filter {
                 $0.folder.name != current && $0.end.time < cutoff && sent($0) == $0.files
