@@ -26,6 +26,22 @@ import Testing
         return try KVClient.patient(configuration)
     }
 
+    @Test func theFirstRenewalEndsWithItsLease() async throws {
+        let cluster = try KvdCluster(size: 1).started()
+        var configuration = KVClient.Configuration(endpoints: [
+            "http://127.0.0.1:\(cluster.clientPorts[0])"
+        ])
+        configuration.answerTimeout = .seconds(20) * Patience.factor
+        let store = try KVClient.patient(configuration).v3
+        let lease = try await store.grantLease(ttl: .seconds(2))
+        #expect([lease.id] as Set == [.init(rawValue: lease.id.rawValue)])
+        cluster.members[0]?.kill(SIGSTOP)
+        defer { cluster.members[0]?.kill(SIGCONT) }
+        let began = ContinuousClock.now
+        await #expect(throws: V3ClientError.self) { try await store.keepAlive(lease.id) }
+        #expect(ContinuousClock.now - began < configuration.answerTimeout)
+    }
+
     @Test func aWriteThatMayBeAppliedIsNotRefused() async throws {
         let listener = try Socket.listen()
         defer { close(listener) }

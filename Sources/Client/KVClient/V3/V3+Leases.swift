@@ -3,8 +3,14 @@ package import V3Model
 extension KVClient.V3 {
     public struct LeaseID: RawRepresentable, Hashable, Sendable, CustomStringConvertible {
         public let rawValue: Int64
+        /// Known if the id is from a `Lease`. It limits the first renewal.
+        fileprivate var ttl: Duration?
 
         public init(rawValue: Int64) { self.rawValue = rawValue }
+
+        public static func == (left: Self, right: Self) -> Bool { left.rawValue == right.rawValue }
+
+        public func hash(into hasher: inout Hasher) { hasher.combine(rawValue) }
 
         /// In hexadecimal, as etcdctl shows it.
         public var description: String {
@@ -25,9 +31,14 @@ extension KVClient.V3 {
         public let keys: [Bytes]
 
         init(id: Int64, ttl: Int64, remaining: Int64, keys: [[UInt8]] = []) {
-            (self.id, self.keys) = (LeaseID(rawValue: id), keys.map { Bytes($0) }.sorted())
+            var id = LeaseID(rawValue: id)
+            id.ttl = Self.renewalLimit(ttl: ttl)
+            (self.id, self.keys) = (id, keys.map { Bytes($0) }.sorted())
             (self.ttl, self.remaining) = (.seconds(ttl), .seconds(remaining))
         }
+
+        /// A longer time could overflow the clock.
+        fileprivate static func renewalLimit(ttl: Int64) -> Duration { .seconds(min(ttl, 86_400)) }
     }
 
     /// Makes a lease. `ttl` is rounded up to seconds, and to the cluster's minimum.
@@ -89,7 +100,7 @@ extension KVClient.V3 {
     package func keepAlive(_ id: LeaseID, renewed: (LeaseKeepAliveResponse) -> Void)
         async throws(V3ClientError)
     {
-        var (interval, endsAt) = (Duration?.none, ContinuousClock.now)
+        var (interval, endsAt) = (id.ttl.map { $0 / 3 }, ContinuousClock.now + (id.ttl ?? .zero))
         while !Task.isCancelled {
             let sentAt = ContinuousClock.now
             do {
@@ -99,7 +110,7 @@ extension KVClient.V3 {
                         try await renew(id, timeout: interval, before: endsAt)
                     } else { try await renew(id) }
                 renewed(response)
-                let ttl = Duration.seconds(min(response.ttl, 86_400))
+                let ttl = Lease.renewalLimit(ttl: response.ttl)
                 (interval, endsAt) = (ttl / 3, sentAt + ttl)
                 try? await Task.sleep(until: sentAt + ttl / 3)
             } catch {
