@@ -375,6 +375,10 @@ import Testing
             try backup.run(PosixStorage(), output, progress)
         }
         #expect(saved.text.contains("may be missing"), "\(saved.text)")
+        let stat = try Captured.run { output, progress throws(DumpError) in
+            try MemberReport.run(log, isJSON: false, PosixStorage(), output, progress)
+        }
+        #expect(stat.text.contains("refused without its data dir"), "\(stat.text)")
     }
 
     @Test(arguments: [false, true]) func aRestoreIsNotMixedWithTheOldLog(hasSameIDs: Bool) throws {

@@ -18,6 +18,8 @@ package struct MemberReport {
     private let kvds: KnownKvdPeersLookup
     private let notes: Set<DataDirectoryNote>
     private let isFenced: Bool
+    /// See `MemberFlaw.needsMember`.
+    private let needsMember: Bool
     /// The state at the end of the committed log.
     private let state: Result<MemberState, DumpError>
 
@@ -57,6 +59,7 @@ package struct MemberReport {
         (kvds, notes) = (try files.knownKvds(storage), try files.notes(storage))
         let fence = files.memberPath.map { FenceFile(in: $0, storage: storage) }
         isFenced = (try? fence?.exists()) == true
+        needsMember = files.memberPath == nil && notes.contains(.rejoining)
         // The log comes last, so it contains what the other files refer to.
         check = try LogCheck.run(files, storage, progress)
         do throws(DumpError) {
@@ -143,6 +146,9 @@ package struct MemberReport {
         if let damage = check.scan.damage.first ?? check.problem { return ["refused: \(damage)"] }
         if let mismatch = check.mismatch { return ["refused: \(mismatch)"] }
         if case .failure(let error) = state { return ["refused: \(error)"] }
+        if needsMember {
+            return ["refused without its data dir: the member was fenced, or had lost entries"]
+        }
         var lines: [String] = []
         if isFenced { lines.append("as a fenced member: serves no keys, and does not vote") }
         if notes.contains(.rejoining) {

@@ -196,7 +196,7 @@ struct StateSource {
         )
         // An earlier point does not need the lost entries.
         source.flaws = try files.flaws(isTruncated: lost != nil, storage)
-            .filter { target == .end || $0 != .lacksEntries }
+            .filter { target == .end || $0 == .hasWrongKeys }
         source.notes = source.flaws.map(\.note)
         return source
     }
