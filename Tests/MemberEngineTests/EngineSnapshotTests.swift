@@ -1,5 +1,4 @@
 import Cluster
-import V2Store
 import RaftModel
 import StateMachine
 import Storage
@@ -8,6 +7,7 @@ import Testing
 
 @testable import MemberDriver
 @testable import MemberEngine
+@testable import V2Store
 
 @Suite struct EngineSnapshotTests {
     private func started(
@@ -129,13 +129,21 @@ import Testing
 
     @Test func aSnapshotThatIsNotNeededIsDiscarded() throws {
         let (cluster, leader) = try EngineCluster.started(size: 3)
-        let (node, image) = (cluster.members[(leader + 1) % 3], cluster[leader].state.image())
+        let (node, metadata) = (
+            cluster.members[(leader + 1) % 3], cluster[leader].state.image().metadata
+        )
         // The term has changed during the transfer.
         var message = Message(.snapshot, from: cluster.ids[leader], term: 1)
-        message.snapshot = Snapshot(metadata: image.metadata)
-        let received = ReceivedSnapshot(metadata: image.metadata, image: image, stateBytes: 0)
-        node.driver?.passToRaft(received, message)
-        #expect(node.installedCount == 0 && node.discardedCount == 1)
+        message.snapshot = Snapshot(metadata: metadata)
+        weak var root: AnyObject?
+        do {
+            let image = MemberState().image()
+            root = image.store.tree.root
+            let received = ReceivedSnapshot(metadata: metadata, image: image, stateBytes: 0)
+            node.driver?.passToRaft(received, message)
+        }
+        #expect(node.installedCount == 0 && root != nil)
+        #expect(cluster.tick(until: { root == nil }))
     }
 
     private func startedWithoutSnapshots() throws -> (EngineCluster, leader: Int) {

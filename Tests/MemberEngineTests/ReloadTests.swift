@@ -50,6 +50,18 @@ import V3Store
         #expect(cluster[follower].isReadable && !cluster.members[follower].wasVoid)
     }
 
+    @Test func savingSortsTheColdKeysBesideAHotOne() throws {
+        let (cluster, leader) = try EngineCluster.withV3 { _ in }
+        let state = cluster[leader].state
+        cluster.run(.puts(0..<50), on: leader)
+        let bufferBytes = state.v3.view.savingBytes
+        cluster.run(.puts(0..<1), on: leader)
+        let revision = state.v3.view.keys.revision
+        cluster.run(.compaction(CompactionRequest(revision: revision)), on: leader)
+        for _ in 0..<60 { cluster.run(.puts(0..<1), on: leader) }
+        #expect(state.v3.view.savingBytes - bufferBytes == 50 * MemoryCost.ordering)
+    }
+
     @Test func theFollowerFreesItsKeysFirstAndItsReadsWait() throws {
         let (cluster, _, follower) = try withDroppedKeys()
         #expect(

@@ -8,6 +8,7 @@ import Testing
 /// need, and a running member stays behind.
 extension LimitedMemberTests {
     private static let smallMiB = 48
+    private static let expiryFlags = ["--snapshot-count=100", "--history-bytes=1048576"]
 
     private func flags(limitMiB: Int) -> [String] { ["--max-memory-bytes=\(limitMiB << 20)"] }
 
@@ -103,6 +104,41 @@ extension LimitedMemberTests {
         try keys.put("last")
         cluster.killNine(0)
         _ = try requireRefusals(of: cluster.setups[0], alsoWith: ["--rejoin"])
+    }
+
+    /// Each takes the memory of its whole path, which a snapshot has only once.
+    private func putKeysThatExpire(_ cluster: KvdCluster) throws {
+        let client = try cluster.client(0)
+        let directory = String(repeating: "d", count: 30_000)
+        for number in 0..<2000 {
+            let put = try client.request(
+                "PUT", "/v2/keys/\(directory)/\(number)", form: "ttl=100000")
+            try #require(put.status == 201)
+        }
+        let header = try client.request("PUT", "/v2/keys/last")["X-Raft-Index"]
+        let index = try #require(header.flatMap { Int($0) })
+        try waitUntil("a snapshot", within: .seconds(60)) {
+            _ = try client.request("PUT", "/v2/keys/last", form: "value=1")
+            return cluster.lastSnapshotIndex(of: 0) > index
+        }
+    }
+
+    @Test func keysThatExpireCountInTheLoadOfASnapshot() throws {
+        let cluster = try KvdCluster(size: 1, extra: Self.expiryFlags).started()
+        try putKeysThatExpire(cluster)
+        cluster.killNine(0)
+        _ = try requireRefusals(of: cluster.setups[0])
+    }
+
+    @Test func keysThatExpireCountInALeadersSnapshot() throws {
+        let cluster = try KvdCluster(size: 3, extra: Self.expiryFlags + ["--election-timeout=5000"])
+        for member in 0..<2 { try cluster.start(member) }
+        try waitUntil("a leader", within: .seconds(60)) {
+            (try? cluster.client(0).request("PUT", "/v2/keys/last"))?.status ?? 500 < 300
+        }
+        try putKeysThatExpire(cluster)
+        try cluster.start(2, adding: flags(limitMiB: Self.smallMiB))
+        try wait(for: "snapshot does not fit", in: try #require(cluster.members[2]))
     }
 
     /// The large write is in a closed segment, which only the scrub reads.

@@ -134,6 +134,43 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
             metadata: snapshot.metadata, image: image, stateBytes: saved.stateBytes)
     }
 
+    /// Reads a verified snapshot of a leader.
+    ///
+    /// - Parameter isOnlyLeaders: whether a failure may remove the file.
+    func load(_ metadata: SnapshotMetadata, isOnlyLeaders: Bool, within memory: MemoryCeiling)
+        throws -> ReceivedSnapshot
+    {
+        try loading(metadata, isOnlyLeaders) { path throws(SnapshotLoadError) in
+            let loaded = try LoadedSnapshot.read(path, storage: directory.storage, within: memory)
+            return ReceivedSnapshot(
+                metadata: metadata, image: loaded.image, stateBytes: loaded.stateBytes)
+        }
+    }
+
+    /// Takes the last step of any load, when the JSON of an etcd is freed.
+    func scheduleExpiry(
+        in snapshot: ReceivedSnapshot, isOnlyLeaders: Bool, within memory: MemoryCeiling
+    ) throws -> ReceivedSnapshot {
+        try loading(snapshot.metadata, isOnlyLeaders) { _ throws(SnapshotLoadError) in
+            var snapshot = snapshot
+            do { try snapshot.image.scheduleExpiry(within: memory) } catch { throw .memoryShortage }
+            return snapshot
+        }
+    }
+
+    private func loading(
+        _ metadata: SnapshotMetadata, _ isOnlyLeaders: Bool,
+        _ step: (_ path: String) throws(SnapshotLoadError) -> ReceivedSnapshot
+    ) throws -> ReceivedSnapshot {
+        let name = SnapshotName(term: metadata.term, index: metadata.index, format: .kvd)
+        let (path, storage) = (snapshots.path(of: name), directory.storage)
+        do throws(SnapshotLoadError) { return try step(path) } catch {
+            defer { if isOnlyLeaders { try? storage.remove(path) } }
+            guard case .memoryShortage = error else { throw error }
+            throw OversizedSnapshot { try MemoryEstimate(snapshot: path, storage: storage) }
+        }
+    }
+
     func saveAtOnce(_ image: StateImage, in folder: SnapshotDirectory<Disk>, createdAt: Int64)
         throws -> ReceivedSnapshot
     {
@@ -160,10 +197,11 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
             guard let (database, release) = v3 else { return image }
             let contents = try contents(of: database, within: memory)
             image.v3 = contents.view(after: image.index, release: release)
+            try memory.require(image.v3.savingBytes)
             return image
         } catch let error as EtcdSnapshotError where error.code == .memoryShortage {
             throw oversized(jsonBytes: snapshot.data.count, v3?.database)
-        } catch EtcdDatabaseError.memoryShortage {
+        } catch EtcdDatabaseError.memoryShortage, is MemoryShortage {
             throw oversized(jsonBytes: snapshot.data.count, v3?.database)
         }
     }

@@ -1,4 +1,5 @@
 import MemberEngine
+import Platform
 package import RaftModel
 import StateMachine
 import StateRecovery
@@ -52,6 +53,8 @@ package final class IncomingSnapshot<Disk: FileStorage>: @unchecked Sendable {
             guard Self.memoryBytesMax(of: reader) <= owner?.roomBytes ?? .max else { return }
             image = try StateImage.read(reader, sharing: owner?.sharedKeys)
         }
+        // The file does not tell the length of the paths that expire.
+        do { try image?.scheduleExpiry(within: owner?.ceiling ?? .unlimited) } catch { image = nil }
         let state = image.map {
             ReceivedSnapshot(metadata: metadata, image: $0, stateBytes: Int(file.stateBytes))
         }

@@ -1,4 +1,5 @@
 import MemberEngine
+import Platform
 package import RaftModel
 import StateMachine
 package import Storage
@@ -26,6 +27,7 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
         var ownKeys: ReadView?
         /// See `Engine.roomForSnapshot`.
         var roomBytes: Int?
+        var ceiling = MemoryCeiling.unlimited
 
         /// Returns the keys, so that the caller frees them outside the lock.
         mutating func end(_ name: SnapshotName) -> ReadView? {
@@ -85,7 +87,11 @@ package final class IncomingSnapshots<Disk: FileStorage>: Sendable {
 
     var roomBytes: Int? { state.withLock { $0.roomBytes } }
 
-    func setRoom(bytes: Int?) { state.withLock { $0.roomBytes = bytes } }
+    var ceiling: MemoryCeiling { state.withLock { $0.ceiling } }
+
+    func setRoom(bytes: Int?, below ceiling: MemoryCeiling) {
+        state.withLock { ($0.roomBytes, $0.ceiling) = (bytes, ceiling) }
+    }
 
     func setIsPaused(_ isPaused: Bool) { state.withLock { $0.isPaused = isPaused } }
 

@@ -26,7 +26,7 @@ extension MemberDriver {
     /// Takes a measurement of this member's memory, or nil if it has no limit.
     package func memoryMeasured(_ use: MemoryUse?) {
         engine.memoryMeasured(use)
-        files.incoming.setRoom(bytes: engine.roomForSnapshot)
+        files.incoming.setRoom(bytes: engine.roomForSnapshot, below: ceiling())
     }
 
     /// Throws `OversizedSnapshot` at the ceiling.
@@ -34,22 +34,15 @@ extension MemberDriver {
 
     /// - Parameter metadata: of a verified file.
     func reload(_ metadata: SnapshotMetadata, of message: Message) {
-        let name = SnapshotName(term: metadata.term, index: metadata.index, format: .kvd)
-        let (path, storage) = (files.snapshots.path(of: name), files.directory.storage)
-        // An earlier one may have the name of this member's own snapshot.
-        let isOnlyLeaders = metadata.index > engine.appliedIndex
+        let (files, isOnlyLeaders) = (files, isOnlyLeaders(metadata))
         reload(metadata, of: message) { memory in
-            let loaded: LoadedSnapshot
-            do throws(SnapshotLoadError) {
-                loaded = try LoadedSnapshot.read(path, storage: storage, within: memory)
-            } catch {
-                defer { if isOnlyLeaders { try? storage.remove(path) } }
-                guard case .memoryShortage = error else { throw error }
-                throw OversizedSnapshot { try MemoryEstimate(snapshot: path, storage: storage) }
-            }
-            return ReceivedSnapshot(
-                metadata: metadata, image: loaded.image, stateBytes: loaded.stateBytes)
+            try files.load(metadata, isOnlyLeaders: isOnlyLeaders, within: memory)
         }
+    }
+
+    /// An earlier snapshot may have the name of this member's own.
+    func isOnlyLeaders(_ metadata: SnapshotMetadata) -> Bool {
+        metadata.index > engine.appliedIndex
     }
 
     func reload(_ metadata: SnapshotMetadata, of message: Message, by job: @escaping SnapshotLoad) {
@@ -65,7 +58,7 @@ extension MemberDriver {
             """)
         let usedMax = usedBytesWithoutKeys.map { $0 + (message.snapshot?.data.count ?? 0) }
         let old = HandedOver(engine.dropKeys(for: message))
-        files.incoming.setRoom(bytes: 0)
+        files.incoming.setRoom(bytes: 0, below: ceiling())
         // This member's own snapshot keeps the keys, too. The job waits for it.
         files.urgency.hurry()
         io.run(.takeSnapshot) {
@@ -106,14 +99,14 @@ extension MemberDriver {
     }
 
     /// The JSON in a message is freed after the load, so it may use the rest of the limit.
-    func ceiling(forSnapshotOf message: Message) -> MemoryCeiling {
+    func ceiling(jsonBytes: Int = 0) -> MemoryCeiling {
         guard let use = engine.memory.use else { return .unlimited }
         let bytesMax = min(
             use.bytes(percent: Self.loadPercent), use.limitBytes - engine.catchUpBufferBytes * 3 / 2
         )
         let rest = use.limitBytes - MemoryCeiling.marginBytes(of: use.limitBytes) - bytesMax
         return MemoryCeiling(
-            bytesMax: bytesMax + min(max(0, rest), message.snapshot?.data.count ?? 0),
+            bytesMax: bytesMax + min(max(0, rest), jsonBytes),
             residentBytes: files.residentBytes)
     }
 

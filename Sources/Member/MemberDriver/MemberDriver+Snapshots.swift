@@ -268,20 +268,34 @@ extension MemberDriver {
 
     /// Passes the message to Raft when `job` has brought its state.
     func importSnapshot(of message: Message, by job: @escaping SnapshotLoad) {
-        let memory = ceiling(forSnapshotOf: message)
-        let limitBytes = engine.memory.use?.limitBytes ?? 0
         engine.snapshotSender = message.from
         importCount += 1
-        files.urgency.hurry()
         var bare = message
         bare.snapshot?.data = []
+        let memory = ceiling(jsonBytes: message.snapshot?.data.count ?? 0)
+        runImport(importCount, of: bare, within: memory, by: job)
+    }
+
+    private func runImport(
+        _ number: Int, of message: Message, within memory: MemoryCeiling,
+        by job: @escaping SnapshotLoad
+    ) {
+        let limitBytes = engine.memory.use?.limitBytes ?? 0
+        files.urgency.hurry()
         io.run(.takeSnapshot) {
             Result { try job(memory) }
-        } then: { [weak self, bare, number = importCount] result in
-            if case .failure(let error as OversizedSnapshot) = result {
-                self?.pauseSnapshots(after: error, limitBytes: limitBytes, number: number)
-            } else {
-                self?.imported(result, bare, number: number)
+        } then: { [weak self] result in
+            guard let self else { return }
+            switch result {
+            case .failure(let error as OversizedSnapshot):
+                pauseSnapshots(after: error, limitBytes: limitBytes, number: number)
+            case .success(let taken) where !taken.image.isScheduled:
+                // A later import can have a file of the same name.
+                let isOnlyLeaders = number == importCount && isOnlyLeaders(taken.metadata)
+                runImport(number, of: message, within: ceiling()) { [files] in
+                    try files.scheduleExpiry(in: taken, isOnlyLeaders: isOnlyLeaders, within: $0)
+                }
+            default: imported(result, message, number: number)
             }
         }
     }
@@ -311,6 +325,7 @@ extension MemberDriver {
     /// If Raft does not need the snapshot, its file stays until newer ones replace it, because it
     /// may have the name of a snapshot that this member made itself.
     func passToRaft(_ snapshot: ReceivedSnapshot, _ message: Message) {
+        assert(snapshot.image.isScheduled, "the engine would search the keys that expire")
         // Its findings are about the state that is replaced.
         comparison = EtcdComparison(engine)
         advance()
@@ -319,9 +334,19 @@ extension MemberDriver {
                 """
                 the leader's snapshot at index \(snapshot.metadata.index) was not needed any more
                 """)
-            io.discard([Garbage(unused: snapshot.image)])
+            free(HandedOver(Garbage(unused: snapshot.image)))
         }
         needsTurn()
+    }
+
+    /// Waits only until the callers have released the state, because the next load needs room.
+    private func free(_ unused: HandedOver) {
+        io.wait(.milliseconds(1)) { [weak self] in
+            self?.io.run(.upkeep) {
+                unused.free()
+            } then: { _ in
+            }
+        }
     }
 
     /// Recovers a snapshot that an earlier run received in part.

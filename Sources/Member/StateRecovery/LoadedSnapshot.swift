@@ -86,6 +86,14 @@ package struct LoadedSnapshot: Sendable {
         }
     }
 
+    func restore(
+        into state: MemberState, monotonic: Int64, within memory: MemoryCeiling
+    ) throws(RecoveryError) {
+        do { try state.restore(image, monotonic: monotonic, within: memory) } catch {
+            throw .memoryShortage
+        }
+    }
+
     /// A start would take a renamed snapshot for the one that had the name. Backups may have any
     /// name.
     private static func checkName(
@@ -151,9 +159,9 @@ extension SnapshotDirectory {
     func state(
         of name: SnapshotName, within memory: MemoryCeiling
     ) throws(RecoveryError) -> MemberState? {
-        guard let image = try loadIfIntact(name, within: memory)?.image else { return nil }
+        guard let loaded = try loadIfIntact(name, within: memory) else { return nil }
         let state = MemberState(options: StateOptions())
-        state.restore(image, monotonic: 0)
+        try loaded.restore(into: state, monotonic: 0, within: memory)
         return state
     }
 

@@ -116,7 +116,7 @@ struct Salvage<IO: FileStorage> {
     private func newestSnapshot() throws(RecoveryError) -> (WALSnapshotRecord, MemberState) {
         let (snapshot, loaded) = try Recovery.newestIntactSnapshot(directory, options)
         let state = MemberState(options: options.store)
-        if let loaded { state.restore(loaded.image, monotonic: options.monotonic) }
+        try loaded?.restore(into: state, monotonic: options.monotonic, within: options.memory)
         return (snapshot, state)
     }
 

@@ -6,9 +6,6 @@ import Storage
 import StorageIO
 
 extension StartingPoint {
-    /// A snapshot's buffers for writing and reading back.
-    private static var savingBytes: Int { 2 << 20 }
-
     /// Adds the v3 data of an etcd 3 and the committed entries to `state`. Changes no file, so a
     /// dir whose data exceed the memory limit stays as it is.
     ///
@@ -32,7 +29,7 @@ extension StartingPoint {
         let tail = appliesAll || isImport ? KeptTail(entryCount: 0) : options.keptTail
         try replay.run(verified.log, keeping: tail, storage: directory.storage)
         // The engine applies the kept entries, and an import is saved at once.
-        let laterBytes = replay.keptBytes + (isImport ? Self.savingBytes + state.orderingBytes : 0)
+        let laterBytes = replay.keptBytes + (isImport ? state.v3.view.savingBytes : 0)
         if verified.log.lastIndex > 0 {
             do { try options.memory.require(laterBytes) } catch { throw .memoryShortage }
         }

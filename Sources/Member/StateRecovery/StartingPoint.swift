@@ -76,7 +76,7 @@ struct StartingPoint<IO: FileStorage> {
             try checkCluster(loaded, name, verified.log, directory)
             options.logger.info(
                 "loaded snapshot \(name): \(loaded.image.keyCounts) at index \(name.index)")
-            let point = StartingPoint(loaded, verified, passedOver, options)
+            let point = try StartingPoint(loaded, verified, passedOver, options)
             try point.checkRestoreIsWhole(name, directory)
             return point
         }
@@ -86,7 +86,7 @@ struct StartingPoint<IO: FileStorage> {
         if verified.log.lastIndex == 0, mark?.values.commit ?? 0 == 0, let name = passedOver.first {
             try checkIsNoRestore(name, directory)
         }
-        return StartingPoint(nil, verified, passedOver, options)
+        return try StartingPoint(nil, verified, passedOver, options)
     }
 
     /// An empty log founds a cluster. An interrupted restore can leave one beside its snapshot, and
@@ -110,11 +110,11 @@ struct StartingPoint<IO: FileStorage> {
     private init(
         _ loaded: LoadedSnapshot?, _ verified: WAL<IO>.Verified, _ passedOver: [SnapshotName],
         _ options: Recovery<IO>.Options
-    ) {
+    ) throws(RecoveryError) {
         let log = verified.log
         self.verified = verified
         state = MemberState(options: options.store)
-        if let loaded { state.restore(loaded.image, monotonic: options.monotonic) }
+        try loaded?.restore(into: state, monotonic: options.monotonic, within: options.memory)
         // Another member's wall clock can differ from this one's.
         if let header = loaded?.header, header.member == log.metadata.memberID {
             state.clock.snapshotWasWritten(atWall: header.createdAt)

@@ -60,6 +60,17 @@ extension Progress {
     }
 
     /// Returns the state of `snapshot`, or the empty one.
+    func makeState(from snapshot: LoadedSnapshot?) throws(DumpError) -> MemberState {
+        let state = MemberState()
+        state.acceptsAnyVersion = true
+        guard let snapshot else { return state }
+        try DumpError.catching { () throws(MemoryShortage) in
+            try state.restore(snapshot.image, monotonic: 0, within: memory)
+        }
+        return state
+    }
+
+    /// Returns the state from which a member's log continues.
     ///
     /// - Parameters:
     ///   - importsEtcdData: adds the v3 data of an etcd 3, as a start does.
@@ -74,9 +85,7 @@ extension Progress {
                     memberPath: member, walPath: files.walPath, storage, within: memory)
             }
         }
-        let state = MemberState()
-        state.acceptsAnyVersion = true
-        if let snapshot { state.restore(snapshot.image, monotonic: 0) }
+        let state = try makeState(from: snapshot)
         guard importsEtcdData, let member = files.memberPath else { return state }
         if EtcdImport.isOpen(for: state) {
             let base = EtcdImport.Base(index: state.appliedIndex, isOwn: snapshot?.header != nil)

@@ -238,9 +238,7 @@ package struct Restoration {
                     + "the data dir as the source, or --archive without a source.")
         }
         let snapshot = try progress.readSnapshot(source, storage)
-        let state = MemberState()
-        state.acceptsAnyVersion = true
-        state.restore(snapshot.image, monotonic: 0)
+        let state = try progress.makeState(from: snapshot)
         if let header = snapshot.header { state.clock.snapshotWasWritten(atWall: header.createdAt) }
         var notes: [String] = []
         if let revision { notes = [try RevisionRewrite.rewind(state, to: revision, of: source)] }
@@ -273,10 +271,9 @@ package struct Restoration {
         }
         if state.hasClosedKeysOfEtcd { closeV2Keys(of: state) }
         let image = state.image(confState: ConfState(members: members.map(\.id)))
-        let check = MemberState()
-        check.restore(image, monotonic: 0)
-        guard check.membership.ids == members.map(\.id), check.membership.removed.isEmpty,
-            check.clusterVersion == nil
+        let facts = ClusterFacts(image.store.tree)
+        guard facts.membership.ids == members.map(\.id), facts.membership.removed.isEmpty,
+            facts.version == nil
         else {
             throw DumpError(
                 "the members of the source cannot be replaced: its store has something under "

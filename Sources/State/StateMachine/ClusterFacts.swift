@@ -1,14 +1,14 @@
-import Cluster
-import V2Store
+package import Cluster
+package import V2Store
 import RaftModel
 
 /// The cluster's metadata below `/0` of a store. Source: `reference/disk-format.md` §4.3.
-struct ClusterFacts {
-    private(set) var membership = Membership()
-    private(set) var version: SemanticVersion?
+package struct ClusterFacts {
+    package private(set) var membership = Membership()
+    package private(set) var version: SemanticVersion?
     let isV2Closed: Bool
 
-    init(_ tree: Tree) {
+    package init(_ tree: Tree) {
         isV2Closed = Self.node(at: StorePath.v2Closed, tree) != nil
         var removed: Set<MemberID> = []
         for id in Self.ids(below: StorePath.removedMembers, tree) { removed.insert(id) }

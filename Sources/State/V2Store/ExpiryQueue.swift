@@ -12,7 +12,9 @@ import CKvd
 /// When a directory is removed, the entries of the nodes in it stay. They are stale, because the
 /// tree has no node with their path and expiration. They are removed when they are due, or by
 /// `sweep`.
-struct ExpiryQueue {
+///
+/// `@unchecked Sendable`: like a `Tree`, it changes only nodes to which it has the only reference.
+struct ExpiryQueue: @unchecked Sendable {
     struct Entry {
         let expiration: Int64
         let path: [UInt8]
@@ -98,9 +100,10 @@ struct ExpiryQueue {
         if root != nil { sweepStart = [] }
     }
 
-    /// Checks the next `limit` entries and removes the stale ones, to free their memory.
-    mutating func sweep(limit: Int, isStale: (Entry) -> Bool) {
-        guard let start = sweepStart, root != nil else { return }
+    /// Checks the next `limit` entries and removes the stale ones, to free their memory. Returns
+    /// how many it has checked.
+    mutating func sweep(limit: Int, isStale: (Entry) -> Bool) -> Int {
+        guard let start = sweepStart, root != nil else { return 0 }
         var stale: [Entry] = []
         var last: [UInt8] = []
         let seen = forEach(from: start, limit: limit) { name in
@@ -112,6 +115,7 @@ struct ExpiryQueue {
             entry.path.withUnsafeBytes { remove(entry.expiration, $0) }
         }
         sweepStart = seen < limit ? nil : last + [0]
+        return seen
     }
 
     /// Calls `body` with up to `limit` names from `start` on. Returns their number.

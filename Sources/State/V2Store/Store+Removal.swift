@@ -76,7 +76,8 @@ extension Store {
                 counters.expireCount += 1
             }
         }
-        queue.sweep(limit: Self.sweepLimit) { isStale($0) }
+        // A member that catches up applies thousands of SYNCs in one turn.
+        if budget > 0 { budget -= queue.sweep(limit: min(budget, Self.sweepLimit)) { isStale($0) } }
         return true
     }
 

@@ -5,10 +5,23 @@ package struct StoreImage: Sendable {
     package let history: EventHistory
     /// A snapshot contains only its `counters`.
     package let statistics: StoreStatistics
-    /// If false, no node has an expiration, and a restore need not search for them.
-    let hasExpiring: Bool
+    /// The nodes that expire; nil if they were not searched yet.
+    var queue: ExpiryQueue?
 
     package var currentIndex: UInt64 { tree.index }
+
+    /// Whether a restore takes no time for the nodes that expire.
+    package var isScheduled: Bool { queue != nil }
+
+    /// Searches the nodes that expire, which takes about a second for a million of them. Each gets
+    /// a copy of its whole path.
+    ///
+    /// - Parameter admit: is called with the size of each copy before it is made.
+    package mutating func scheduleExpiry<Failure>(
+        _ admit: (_ bytes: Int) throws(Failure) -> Void
+    ) throws(Failure) {
+        if queue == nil { queue = try ExpiryQueue(scheduling: walk(), admit) }
+    }
 
     /// Walks through everything below `/`, hidden nodes too. `StoreImageBuilder` accepts the same
     /// steps.
@@ -21,7 +34,8 @@ extension Store {
     package var image: StoreImage {
         StoreImage(
             tree: tree, history: history, statistics: statistics,
-            hasExpiring: hasExpiringNodes)
+            // A shared queue would make the store copy its nodes.
+            queue: hasExpiringNodes ? nil : ExpiryQueue())
     }
 
     /// Makes a store from `image`. The history is cut to the limits in `options`.
@@ -30,7 +44,7 @@ extension Store {
         restore(image)
     }
 
-    /// Replaces the whole content by `image`.
+    /// Replaces the whole content by `image`. The engine needs one that `isScheduled`.
     ///
     /// Watchers get the events between the two states from the image's history and stay registered.
     /// Those that may miss an event are cancelled and returned. The caller ends their responses,
@@ -41,7 +55,7 @@ extension Store {
     @discardableResult
     package func restore(_ image: StoreImage, isContinuation: Bool = true) -> [WatcherID] {
         let seen = currentIndex
-        removedContent = RemovedContent()
+        removedContent = RemovedContent(queue: exchange(&queue, with: ExpiryQueue()))
         removedContent.add(tree.root)
         tree = image.tree
         counters = image.statistics
@@ -54,14 +68,14 @@ extension Store {
             history.append(event)
             index += 1
         }
-        queue = image.hasExpiring ? ExpiryQueue(scheduling: image.walk()) : ExpiryQueue()
+        queue = image.queue ?? ExpiryQueue(scheduling: image.walk()) { _ in }
         guard isContinuation, currentIndex >= seen else { return hub.cancelAll() }
         return catchUpWatchers(since: seen + 1)
     }
 
     /// Empties a directory without an event or a new index. `restore` must come before any write.
     package func dropContent(of path: UnsafeRawBufferPointer) {
-        (removedContent, queue) = (RemovedContent(), ExpiryQueue())
+        removedContent = RemovedContent(queue: exchange(&queue, with: ExpiryQueue()))
         if let directory = tree.empty(path) { removedContent.add(directory) }
     }
 
@@ -82,12 +96,15 @@ extension Store {
 
 extension ExpiryQueue {
     /// Schedules every node of a tree that expires.
-    fileprivate init(scheduling walk: NodeWalk) {
+    fileprivate init<Failure>(
+        scheduling walk: NodeWalk, _ admit: (_ bytes: Int) throws(Failure) -> Void
+    ) throws(Failure) {
         var walk = walk
         var path: [UInt8] = []
         self.init()
-        func schedule(_ node: Node, in queue: inout ExpiryQueue) {
+        func schedule(_ node: Node, in queue: inout ExpiryQueue) throws(Failure) {
             guard node.expiration != 0 else { return }
+            try admit(MemoryLayout<Int64>.size + path.count)
             path.withUnsafeBytes { queue.insert(node.expiration, $0) }
         }
         func push(_ node: Node) {
@@ -102,11 +119,11 @@ extension ExpiryQueue {
             case .file(let file):
                 if file.expiration == 0 { continue }
                 push(file)
-                schedule(file, in: &self)
+                try schedule(file, in: &self)
                 pop()
             case .open(let directory):
                 push(directory)
-                schedule(directory, in: &self)
+                try schedule(directory, in: &self)
             case .close:
                 pop()
             }

@@ -253,7 +253,8 @@ package struct StoreImageBuilder: ~Copyable {
         if let dropped = try remembered(at: currentIndex) { history.dropped = dropped }
         for event in events { history.append(event) }
         return StoreImage(
-            tree: tree, history: history, statistics: statistics, hasExpiring: hasExpiring)
+            tree: tree, history: history, statistics: statistics,
+            queue: hasExpiring ? nil : ExpiryQueue())
     }
 
     /// Ends a comparison. Throws if something is missing or differs.

@@ -134,6 +134,10 @@ package final class Store {
 /// The content of removed directories, which may take long to free.
 package struct RemovedContent: @unchecked Sendable {
     private var directories: [Item] = []
+    let queue: ExpiryQueue
+
+    /// - Parameter queue: of a store whose whole content is removed.
+    init(queue: ExpiryQueue = ExpiryQueue()) { self.queue = queue }
 
     /// Ignores directories that are freed quickly: few files and no directories.
     mutating func add(_ directory: Item) {
@@ -141,7 +145,7 @@ package struct RemovedContent: @unchecked Sendable {
         directories.append(directory)
     }
 
-    package var isEmpty: Bool { directories.isEmpty }
+    package var isEmpty: Bool { directories.isEmpty && queue.count == 0 }
 }
 
 extension TreeNode {

@@ -123,7 +123,7 @@ import Testing
         let store = StoreImage(
             tree: Tree(root: root, index: 0),
             history: EventHistory(eventsMax: 10, bytesMax: 1000, lastIndex: 0),
-            statistics: StoreStatistics(), hasExpiring: false)
+            statistics: StoreStatistics())
         var image = whole
         image.store = store
         let error = #expect(throws: StateError.self) {

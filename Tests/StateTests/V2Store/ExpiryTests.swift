@@ -37,6 +37,30 @@ import Testing
         #expect(store.queue.count == 0)
     }
 
+    @Test func theSweepTakesFromTheBudget() throws {
+        let store = Store()
+        for number in 0..<2_000 { try store.set("/1/d/\(number)", expiration: start + 10) }
+        try store.delete("/1/d", recursive: true)
+        var budget = 700
+        for _ in 0..<10 { #expect(store.expire(upTo: start, budget: &budget)) }
+        #expect(store.queue.count == 1_300)
+    }
+
+    @Test func aRestoreNeitherMakesNorFreesAQueue() throws {
+        let (source, store) = (Store(), Store())
+        try source.set("/1/d", dir: true, expiration: start + 20)
+        try source.set("/1/d/k", expiration: start + 10)
+        var (image, sizes) = (source.image, [Int]())
+        #expect(!image.isScheduled && store.image.isScheduled)
+        image.scheduleExpiry { sizes.append($0) }
+        #expect(image.isScheduled && sizes == [12, 14])
+        store.restore(image)
+        #expect(store.expire(upTo: start + 10) == 1 && image.queue?.count == 2)
+        _ = store.takeRemovedContent()
+        store.restore(Store().image)
+        #expect(store.takeRemovedContent().queue.count == 1)
+    }
+
     @Test func staleEntriesThatAreDueMakeNoEvent() throws {
         let store = Store()
         try store.set("/1/d/k", expiration: start + 10)

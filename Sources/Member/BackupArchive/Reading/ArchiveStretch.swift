@@ -99,17 +99,19 @@ struct ArchiveStretch<IO: FileStorage> {
     ) throws(BackupError) -> RestoredState {
         let path = folder.path(of: snapshot)
         progress?.begin("reading \(path)", totalBytes: 0)
+        let memory = progress?.memory ?? .unlimited
         let loaded = try BackupError.catching { () throws(SnapshotLoadError) in
             try LoadedSnapshot.read(
-                path, storage: folder.storage, within: progress?.memory ?? .unlimited,
-                progress: { progress?.add($0) })
+                path, storage: folder.storage, within: memory, progress: { progress?.add($0) })
         }
         guard let header = loaded.header, header.index == snapshot.end.index else {
             throw BackupError("\(path): it was renamed. Restore its original name.")
         }
         let state = MemberState()
         state.acceptsAnyVersion = true
-        state.restore(loaded.image, monotonic: 0)
+        try BackupError.catching { () throws(MemoryShortage) in
+            try state.restore(loaded.image, monotonic: 0, within: memory)
+        }
         state.clock.snapshotWasWritten(atWall: header.createdAt)
         let owner = WALMetadata(memberID: header.member, clusterID: header.cluster)
         return RestoredState(state: state, metadata: owner, folderPath: folder.path)

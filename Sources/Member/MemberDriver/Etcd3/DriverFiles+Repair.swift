@@ -32,8 +32,11 @@ extension DriverFiles {
         let image = try MainHeap.run(named: "kvd-build") {
             defer { database.abandon() }
             do {
-                return try state.image(with: contents(of: database, within: memory), options)
-            } catch EtcdDatabaseError.memoryShortage {
+                let image = try state.image(
+                    with: contents(of: database, within: memory), options, within: memory)
+                try memory.require(image.v3.savingBytes)
+                return image
+            } catch EtcdDatabaseError.memoryShortage, is MemoryShortage {
                 throw oversized(jsonBytes: 0, database)
             }
         }

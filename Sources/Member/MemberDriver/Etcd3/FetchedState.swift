@@ -1,5 +1,6 @@
 import Cluster
 import EtcdFiles
+import Platform
 import RaftModel
 import StateMachine
 
@@ -13,9 +14,9 @@ struct FetchedState: Sendable {
 
     /// A database that is ahead makes the state skip v3 entries, as after an import. One that is
     /// behind gets those that it lacks.
-    func image(with database: DatabaseContents, _ options: StateOptions) throws(EtcdAccessError)
-        -> StateImage
-    {
+    func image(
+        with database: DatabaseContents, _ options: StateOptions, within memory: MemoryCeiling
+    ) throws -> StateImage {
         let index = database.consistentIndex
         guard database.hasChecksum, index > 0 else {
             throw EtcdAccessError("its database is incomplete")
@@ -25,7 +26,7 @@ struct FetchedState: Sendable {
             throw EtcdAccessError("its database ends at index \(index), far before this member's")
         }
         let state = MemberState(options: options)
-        state.restore(base, monotonic: 0)
+        try state.restore(base, monotonic: 0, within: memory)
         state.importEtcdData(
             database.view(after: base.index, sharing: base.v3.sharedLog),
             missed: missed.filter { $0.kind == .normal && LogCommand($0.data) == .v3 })

@@ -11,6 +11,7 @@ package struct MemoryEstimate: Sendable {
     private static let versionBytes = 72
     private static let leafBytes = 76
     private static let nodeBytes = 112
+    private static let expiryBytes = 96
     private static let marksMax = 4096
     /// The buffers of any load hold a record of this size.
     private static let smallRecordBytes = 1 << 20
@@ -72,7 +73,8 @@ package struct MemoryEstimate: Sendable {
 
     mutating func addNode(_ path: [UInt8], valueBytes: Int, expiration: Int64) {
         let nameBytes = path.count - (path.lastIndex(of: UInt8(ascii: "/")) ?? 0)
-        let bytes = Self.nodeBytes + nameBytes + valueBytes
+        let expiryBytes = expiration == 0 ? 0 : Self.expiryBytes + path.count
+        let bytes = Self.nodeBytes + nameBytes + valueBytes + expiryBytes
         addBuffers(forRecord: valueBytes)
         path.withUnsafeBytes { v2.set($0, bytes: bytes, tag: expiration) }
         notePeak()

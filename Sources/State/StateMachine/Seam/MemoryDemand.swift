@@ -32,7 +32,7 @@ extension MemberState {
         v3.store.keyCount * MemoryCost.deletion + v3.store.leaseCount * Self.deadlineBytes
     }
 
-    /// The memory in which a snapshot sorts the keys of a compacted store.
+    /// The least memory in which a snapshot sorts the keys of a compacted store. See `savingBytes`.
     package var orderingBytes: Int {
         max(0, v3.store.keyCount - v3.store.view.eventCount) * MemoryCost.ordering
     }
@@ -78,6 +78,18 @@ extension MemberState {
         }
         let depth = request.path.count { $0 == UInt8(ascii: "/") }
         return bytes + request.value.count + 2 * request.path.count + depth * Self.nodeBytes
+    }
+}
+
+extension V3View {
+    /// A snapshot's buffers for writing and reading back.
+    private static let bufferBytes = 2 << 20
+
+    /// The memory that saving a snapshot takes. Finding it can visit each key.
+    package var savingBytes: Int {
+        let sortedCount =
+            keys.compactRevision > 0 ? keys.count(in: .all, at: keys.compactRevision) : 0
+        return Self.bufferBytes + sortedCount * MemoryCost.ordering
     }
 }
 
