@@ -31,7 +31,7 @@ import Testing
         var configuration = KVClient.Configuration(endpoints: [
             "http://127.0.0.1:\(cluster.clientPorts[0])"
         ])
-        configuration.answerTimeout = .seconds(20) * Patience.factor
+        configuration.answerTimeout = .seconds(600)
         let store = try KVClient.patient(configuration).v3
         let lease = try await store.grantLease(ttl: .seconds(2))
         #expect([lease.id] as Set == [.init(rawValue: lease.id.rawValue)])

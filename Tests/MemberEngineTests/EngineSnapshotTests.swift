@@ -137,8 +137,8 @@ import Testing
         message.snapshot = Snapshot(metadata: metadata)
         weak var root: AnyObject?
         do {
-            let image = MemberState().image()
-            root = image.store.tree.root
+            var image = MemberState().image()
+            (root, image.store.queue) = (image.store.tree.root, nil)
             let received = ReceivedSnapshot(metadata: metadata, image: image, stateBytes: 0)
             node.driver?.passToRaft(received, message)
         }

@@ -1,4 +1,3 @@
-import MemberDriver
 import MemberEngine
 import Platform
 import RaftModel
@@ -6,6 +5,8 @@ import StateMachine
 import Testing
 import V3Model
 import V3Store
+
+@testable import MemberDriver
 
 /// A follower frees its keys for a snapshot that does not fit beside them.
 @Suite struct ReloadTests {
@@ -60,6 +61,15 @@ import V3Store
         cluster.run(.compaction(CompactionRequest(revision: revision)), on: leader)
         for _ in 0..<60 { cluster.run(.puts(0..<1), on: leader) }
         #expect(state.v3.view.savingBytes - bufferBytes == 50 * MemoryCost.ordering)
+    }
+
+    @Test func savingMayUseTheRestOfTheLimit() throws {
+        let (cluster, leader) = try EngineCluster.withV3 { _ in }
+        cluster.measureMemory(percent: 0, of: 1000 << 20, on: leader)
+        let memory = try #require(cluster.members[leader].driver).ceiling()
+        #expect(throws: MemoryShortage.self) { try memory.require(950 << 20) }
+        try memory.requireBriefly(950 << 20)
+        #expect(throws: MemoryShortage.self) { try memory.requireBriefly(995 << 20) }
     }
 
     @Test func theFollowerFreesItsKeysFirstAndItsReadsWait() throws {

@@ -22,15 +22,18 @@ package final class MemoryCeiling: Sendable {
     private static let pieceBytes = 2 << 20
 
     private let bytesMax: Int
+    private let briefBytes: Int
     private let residentBytes: @Sendable () -> Int?
     private let onShortage: @Sendable () -> Void
     /// The input that certainly fits, by the last measurement.
     private let allowedBytes = Atomic(0)
 
+    /// - Parameter briefBytes: what `requireBriefly` may take above `bytesMax`.
     package init(
-        bytesMax: Int, onShortage: @escaping @Sendable () -> Void = {},
+        bytesMax: Int, briefBytes: Int = 0, onShortage: @escaping @Sendable () -> Void = {},
         residentBytes: @escaping @Sendable () -> Int?
     ) {
+        self.briefBytes = briefBytes
         (self.bytesMax, self.onShortage, self.residentBytes) = (bytesMax, onShortage, residentBytes)
     }
 
@@ -78,6 +81,11 @@ package final class MemoryCeiling: Sendable {
         }
         allowedBytes.store(
             min((room - bytes) / Self.growthMax, Self.unmeasuredBytesMax), ordering: .relaxed)
+    }
+
+    /// Like `require`, for memory that is freed before the load ends.
+    package func requireBriefly(_ bytes: Int) throws(MemoryShortage) {
+        try require(max(0, bytes - briefBytes))
     }
 
     /// Throws unless one step of a load can take `bytes`, which may reach into the margin. It is

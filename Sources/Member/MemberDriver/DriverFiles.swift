@@ -197,7 +197,7 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
             guard let (database, release) = v3 else { return image }
             let contents = try contents(of: database, within: memory)
             image.v3 = contents.view(after: image.index, release: release)
-            try memory.require(image.v3.savingBytes)
+            try memory.requireBriefly(image.v3.savingBytes)
             return image
         } catch let error as EtcdSnapshotError where error.code == .memoryShortage {
             throw oversized(jsonBytes: snapshot.data.count, v3?.database)

@@ -98,7 +98,8 @@ extension MemberDriver {
         importSnapshot(of: message, by: job)
     }
 
-    /// The JSON in a message is freed after the load, so it may use the rest of the limit.
+    /// The JSON in a message and the sort for saving are freed after the load, so they may use the
+    /// rest of the limit.
     func ceiling(jsonBytes: Int = 0) -> MemoryCeiling {
         guard let use = engine.memory.use else { return .unlimited }
         let bytesMax = min(
@@ -106,7 +107,7 @@ extension MemberDriver {
         )
         let rest = use.limitBytes - MemoryCeiling.marginBytes(of: use.limitBytes) - bytesMax
         return MemoryCeiling(
-            bytesMax: bytesMax + min(max(0, rest), jsonBytes),
+            bytesMax: bytesMax + min(max(0, rest), jsonBytes), briefBytes: max(0, rest - jsonBytes),
             residentBytes: files.residentBytes)
     }
 
@@ -129,6 +130,11 @@ extension MemberDriver {
         files.incoming.setIsPaused(true)
         let count = 5 << min(engine.memory.oversizedSnapshotCount - 1, 6)
         log.error("\(failure.text(limitBytes: limitBytes))")
+        // A load's second job has held the state until its end.
+        io.run(.takeSnapshot) {
+            Heap.trim()
+        } then: { _ in
+        }
         resumeSnapshots(after: count, limitBytes: limitBytes, number: number)
     }
 

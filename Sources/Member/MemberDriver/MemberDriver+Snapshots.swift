@@ -289,7 +289,8 @@ extension MemberDriver {
             switch result {
             case .failure(let error as OversizedSnapshot):
                 pauseSnapshots(after: error, limitBytes: limitBytes, number: number)
-            case .success(let taken) where !taken.image.isScheduled:
+            case .success(let taken)
+            where !taken.image.isScheduled && engine.needsSnapshot(of: message):
                 // A later import can have a file of the same name.
                 let isOnlyLeaders = number == importCount && isOnlyLeaders(taken.metadata)
                 runImport(number, of: message, within: ceiling()) { [files] in
@@ -325,11 +326,12 @@ extension MemberDriver {
     /// If Raft does not need the snapshot, its file stays until newer ones replace it, because it
     /// may have the name of a snapshot that this member made itself.
     func passToRaft(_ snapshot: ReceivedSnapshot, _ message: Message) {
-        assert(snapshot.image.isScheduled, "the engine would search the keys that expire")
         // Its findings are about the state that is replaced.
         comparison = EtcdComparison(engine)
         advance()
-        if !engine.receive(snapshot, with: message) {
+        if engine.receive(snapshot, with: message) {
+            assert(snapshot.image.isScheduled, "the engine would search the keys that expire")
+        } else {
             log.info(
                 """
                 the leader's snapshot at index \(snapshot.metadata.index) was not needed any more

@@ -155,16 +155,6 @@ extension SnapshotDirectory {
         }
     }
 
-    /// Returns nil for a damaged file.
-    func state(
-        of name: SnapshotName, within memory: MemoryCeiling
-    ) throws(RecoveryError) -> MemberState? {
-        guard let loaded = try loadIfIntact(name, within: memory) else { return nil }
-        let state = MemberState(options: StateOptions())
-        try loaded.restore(into: state, monotonic: 0, within: memory)
-        return state
-    }
-
     /// Returns 0 for a file that cannot be read. Its load reports why.
     func fileBytes(of name: SnapshotName) -> Int {
         (try? storage.open(path(of: name), for: .reading).sizeBytes()) ?? 0

@@ -100,7 +100,8 @@ struct RestoredLog {
         guard mark != nil, snapshot.format == .kvd else { return mark != nil }
         // A log of --rejoin can have the records of a restore, but a running cluster's snapshot.
         let snapshots = SnapshotDirectory("\(memberPath)/snap", storage: storage)
-        return try snapshots.state(of: snapshot, within: memory)?.hasOnlyUnstartedMembers ?? false
+        let image = try snapshots.loadIfIntact(snapshot, within: memory)?.image
+        return image?.hasOnlyUnstartedMembers ?? false
     }
 }
 

@@ -16,9 +16,9 @@ extension StartingPoint {
         guard verified.log.lastIndex > 0, !isRestore else { return }
         let snapshots = SnapshotDirectory(directory.snapPath, storage: directory.storage)
         for name in passedOver where mayBeRestored(name, in: snapshots) {
-            var skipped: MemberState?
+            var skipped: StateImage?
             do throws(RecoveryError) {
-                skipped = try snapshots.state(of: name, within: memory)
+                skipped = try snapshots.loadIfIntact(name, within: memory)?.image
             } catch {
                 // A copy's own later snapshot need not fit beside its state.
                 let isNew = directory.hasNeverStarted && name.format == .kvd

@@ -34,7 +34,7 @@ extension DriverFiles {
             do {
                 let image = try state.image(
                     with: contents(of: database, within: memory), options, within: memory)
-                try memory.require(image.v3.savingBytes)
+                try memory.requireBriefly(image.v3.savingBytes)
                 return image
             } catch EtcdDatabaseError.memoryShortage, is MemoryShortage {
                 throw oversized(jsonBytes: 0, database)

@@ -1,6 +1,7 @@
 package import Cluster
 internal import ProtoWire
 package import RaftModel
+internal import V2Store
 internal import V3Model
 internal import V3Store
 
@@ -40,9 +41,7 @@ extension MemberState {
     }
 
     /// Whether no member has started with this state, as after a restore.
-    package var hasOnlyUnstartedMembers: Bool {
-        !membership.members.isEmpty && membership.members.allSatisfy(\.clientURLs.isEmpty)
-    }
+    package var hasOnlyUnstartedMembers: Bool { membership.hasOnlyUnstarted }
 
     /// The last entry that an imported state has, which can be after `appliedIndex`; or 0.
     package var importedIndex: UInt64 { v3.skipsThrough }
@@ -130,5 +129,18 @@ extension V3Command {
         case .leaseRevoke(let request): request.id
         default: nil
         }
+    }
+}
+
+extension StateImage {
+    /// See `MemberState.hasOnlyUnstartedMembers`.
+    package var hasOnlyUnstartedMembers: Bool {
+        ClusterFacts(store.tree).membership.hasOnlyUnstarted
+    }
+}
+
+extension Membership {
+    fileprivate var hasOnlyUnstarted: Bool {
+        !members.isEmpty && members.allSatisfy(\.clientURLs.isEmpty)
     }
 }
