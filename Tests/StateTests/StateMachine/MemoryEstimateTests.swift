@@ -25,6 +25,18 @@ import V3Model
         #expect(estimate.compactedBytes / 100_000 == 1)
     }
 
+    @Test mutating func countsWhatShortEntriesAdd() {
+        put("k", bytes: 1_000_000)
+        for _ in 0..<9 { add(.put(PutRequest(key: Array("k".utf8), ignoreValue: true))) }
+        #expect(estimate.peakBytes / 1_000_000 == 10)
+        for number in 0..<200 {
+            let path = "/1/\(number / 2)" + String(repeating: "/d", count: 1000) + "/\(number)"
+            let put = Request(method: .put, path: Array(path.utf8))
+            estimate.add(Entry(index: 1, data: put.encoded()), skipsThrough: 0)
+        }
+        #expect(estimate.peakBytes / 1_000_000 == 32)
+    }
+
     /// The tolerance is more than eight standard deviations of the sample.
     @Test mutating func followsDeletionsAmongMoreKeysThanItKeeps() {
         for number in 0..<30_000 {

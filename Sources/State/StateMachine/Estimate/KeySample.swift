@@ -27,12 +27,8 @@ struct KeySample {
     ///   - bytes: 0 deletes the key.
     ///   - tag: its lease or expiration; 0 if it has none.
     mutating func set(_ fullName: UnsafeRawBufferPointer, bytes: Int, tag: Int64 = 0) {
-        let name = UnsafeRawBufferPointer(rebasing: fullName.prefix(Self.nameBytesMax))
-        var hasher = Hasher()
-        hasher.combine(bytes: fullName)
-        let hash = UInt64(truncatingIfNeeded: hasher.finalize())
-        let index = position(of: name, hash)
-        if index < keys.count, keys[index].hash == hash { remove(index..<index + 1) }
+        let (name, hash, index, exists) = find(fullName)
+        if exists { remove(index..<index + 1) }
         guard isSampled(hash, bytes) else { return }
         keys.insert(Key(name: Array(name), hash: hash, bytes: bytes, tag: tag), at: index)
         totalBytes += max(bytes, thresholdBytes)
@@ -42,6 +38,23 @@ struct KeySample {
             keys = keys.filter { isSampled($0.hash, $0.bytes) }
             (totalBytes, totalCount) = (weight(of: keys[...]), count(of: keys[...]))
         }
+    }
+
+    /// Returns the key's part of `totalBytes`.
+    func bytes(of fullName: UnsafeRawBufferPointer) -> Int {
+        let (_, _, index, exists) = find(fullName)
+        return exists ? weight(of: keys[index...index]) : 0
+    }
+
+    private func find(_ fullName: UnsafeRawBufferPointer)
+        -> (name: UnsafeRawBufferPointer, hash: UInt64, index: Int, exists: Bool)
+    {
+        let name = UnsafeRawBufferPointer(rebasing: fullName.prefix(Self.nameBytesMax))
+        var hasher = Hasher()
+        hasher.combine(bytes: fullName)
+        let hash = UInt64(truncatingIfNeeded: hasher.finalize())
+        let index = position(of: name, hash)
+        return (name, hash, index, index < keys.count && keys[index].hash == hash)
     }
 
     /// Returns the number of keys that it has removed, as an estimate.

@@ -11,6 +11,8 @@ package struct MemoryEstimate: Sendable {
     private static let versionBytes = 72
     private static let leafBytes = 76
     private static let nodeBytes = 112
+    /// With the table of its first children.
+    private static let directoryBytes = 224
     private static let expiryBytes = 96
     private static let marksMax = 4096
     /// The buffers of any load hold a record of this size.
@@ -20,6 +22,8 @@ package struct MemoryEstimate: Sendable {
     package private(set) var peakBytes = 0
     private var v2 = KeySample()
     private var v3 = KeySample()
+    /// That of the last v2 key that an entry has added.
+    private var lastPath: [UInt8] = []
     /// The memory that no later entry is known to free.
     private var otherBytes = 0
     private var bufferBytes = 0
@@ -71,11 +75,13 @@ package struct MemoryEstimate: Sendable {
         notePeak()
     }
 
-    mutating func addNode(_ path: [UInt8], valueBytes: Int, expiration: Int64) {
+    /// - Parameter valueBytes: nil for a directory.
+    mutating func addNode(_ path: [UInt8], valueBytes: Int?, expiration: Int64) {
         let nameBytes = path.count - (path.lastIndex(of: UInt8(ascii: "/")) ?? 0)
         let expiryBytes = expiration == 0 ? 0 : Self.expiryBytes + path.count
-        let bytes = Self.nodeBytes + nameBytes + valueBytes + expiryBytes
-        addBuffers(forRecord: valueBytes)
+        let ownBytes = valueBytes.map { Self.nodeBytes + $0 } ?? Self.directoryBytes
+        let bytes = ownBytes + nameBytes + expiryBytes
+        addBuffers(forRecord: valueBytes ?? 0)
         path.withUnsafeBytes { v2.set($0, bytes: bytes, tag: expiration) }
         notePeak()
     }
@@ -118,6 +124,7 @@ package struct MemoryEstimate: Sendable {
         switch request.method {
         case .put where request.refresh != true, .post:
             let name = request.method == .post ? path + "/\(index)".utf8 : path
+            addParents(of: name)
             addNode(name, valueBytes: request.value.count, expiration: request.expiration)
         case .delete:
             v2.set(request.path, bytes: 0)
@@ -125,6 +132,15 @@ package struct MemoryEstimate: Sendable {
         case .sync: v2.removeTagged { $0 <= request.time }
         default: break
         }
+    }
+
+    /// Counts the directories that the last path lacks, all under the name of the deepest.
+    private mutating func addParents(of path: [UInt8]) {
+        let slash = UInt8(ascii: "/")
+        let sharedCount = zip(path, exchange(&lastPath, with: path)).prefix { $0 == $1 }.count
+        guard let end = path.lastIndex(of: slash), end >= sharedCount else { return }
+        let bytes = path[sharedCount...].count { $0 == slash } * Self.directoryBytes
+        path[..<end].withUnsafeBytes { v2.set($0, bytes: max(bytes, v2.bytes(of: $0))) }
     }
 
     private mutating func add(_ command: V3Command) {
@@ -152,7 +168,9 @@ package struct MemoryEstimate: Sendable {
 
     private mutating func add(_ operation: RequestOp) {
         switch operation {
-        case .put(let request) where !request.ignoreValue:
+        case .put(let request) where request.ignoreValue:
+            writtenBytes += request.key.withUnsafeBytes { v3.bytes(of: $0) } + MemoryCost.change
+        case .put(let request):
             request.key.withUnsafeBytes {
                 put($0, valueBytes: request.value.count, lease: request.lease)
             }
@@ -165,7 +183,7 @@ package struct MemoryEstimate: Sendable {
             let before = writtenBytes
             for operation in request.success { add(operation) }
             if writtenBytes == before { for operation in request.failure { add(operation) } }
-        case .put, .range, .empty: break
+        case .range, .empty: break
         }
     }
 

@@ -64,7 +64,7 @@ package struct StateSurvey {
 
     private mutating func readNode(isFile: Bool, _ reader: inout PieceReader) {
         let path = directory + [UInt8(ascii: "/")] + reader.sized()
-        let valueBytes = isFile ? reader.sized().count : 0
+        let valueBytes = isFile ? reader.sized().count : nil
         let (_, _, expiration) = (reader.varint(), reader.zigzag(), reader.zigzag())
         guard reader.isFine else { return }
         estimate.addNode(path, valueBytes: valueBytes, expiration: expiration)
