@@ -140,35 +140,28 @@ package struct DriverFiles<Disk: FileStorage>: Sendable {
     func load(_ metadata: SnapshotMetadata, isOnlyLeaders: Bool, within memory: MemoryCeiling)
         throws -> ReceivedSnapshot
     {
-        try loading(metadata, isOnlyLeaders) { path throws(SnapshotLoadError) in
-            let loaded = try LoadedSnapshot.read(path, storage: directory.storage, within: memory)
+        do throws(SnapshotLoadError) {
+            let loaded = try LoadedSnapshot.read(
+                path(of: metadata), storage: directory.storage, within: memory)
             return ReceivedSnapshot(
                 metadata: metadata, image: loaded.image, stateBytes: loaded.stateBytes)
+        } catch {
+            throw reject(metadata, for: error, isOnlyLeaders: isOnlyLeaders)
         }
     }
 
-    /// Takes the last step of any load, when the JSON of an etcd is freed.
-    func scheduleExpiry(
-        in snapshot: ReceivedSnapshot, isOnlyLeaders: Bool, within memory: MemoryCeiling
-    ) throws -> ReceivedSnapshot {
-        try loading(snapshot.metadata, isOnlyLeaders) { _ throws(SnapshotLoadError) in
-            var snapshot = snapshot
-            do { try snapshot.image.scheduleExpiry(within: memory) } catch { throw .memoryShortage }
-            return snapshot
-        }
+    /// Returns the error for a load that has failed, and whose state is freed.
+    func reject(_ metadata: SnapshotMetadata, for error: SnapshotLoadError, isOnlyLeaders: Bool)
+        -> any Error
+    {
+        let (path, storage) = (path(of: metadata), directory.storage)
+        defer { if isOnlyLeaders { try? storage.remove(path) } }
+        guard case .memoryShortage = error else { return error }
+        return OversizedSnapshot { try MemoryEstimate(snapshot: path, storage: storage) }
     }
 
-    private func loading(
-        _ metadata: SnapshotMetadata, _ isOnlyLeaders: Bool,
-        _ step: (_ path: String) throws(SnapshotLoadError) -> ReceivedSnapshot
-    ) throws -> ReceivedSnapshot {
-        let name = SnapshotName(term: metadata.term, index: metadata.index, format: .kvd)
-        let (path, storage) = (snapshots.path(of: name), directory.storage)
-        do throws(SnapshotLoadError) { return try step(path) } catch {
-            defer { if isOnlyLeaders { try? storage.remove(path) } }
-            guard case .memoryShortage = error else { throw error }
-            throw OversizedSnapshot { try MemoryEstimate(snapshot: path, storage: storage) }
-        }
+    private func path(of metadata: SnapshotMetadata) -> String {
+        snapshots.path(of: SnapshotName(term: metadata.term, index: metadata.index, format: .kvd))
     }
 
     func saveAtOnce(_ image: StateImage, in folder: SnapshotDirectory<Disk>, createdAt: Int64)

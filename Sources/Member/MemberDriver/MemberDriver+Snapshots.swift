@@ -291,10 +291,21 @@ extension MemberDriver {
                 pauseSnapshots(after: error, limitBytes: limitBytes, number: number)
             case .success(let taken)
             where !taken.image.isScheduled && engine.needsSnapshot(of: message):
+                // This step comes when the JSON of an etcd is freed.
+                runImport(number, of: message, within: ceiling()) { memory in
+                    var taken = taken
+                    try taken.image.scheduleExpiry(within: memory)
+                    return taken
+                }
+            case .failure(is MemoryShortage):
+                // That step has held the state until its end, and the estimate needs memory.
+                let metadata = message.snapshot?.metadata ?? SnapshotMetadata()
                 // A later import can have a file of the same name.
-                let isOnlyLeaders = number == importCount && isOnlyLeaders(taken.metadata)
-                runImport(number, of: message, within: ceiling()) { [files] in
-                    try files.scheduleExpiry(in: taken, isOnlyLeaders: isOnlyLeaders, within: $0)
+                let isOnlyLeaders =
+                    number == importCount && isOnlyLeaders(metadata)
+                    && engine.needsSnapshot(of: message)
+                runImport(number, of: message, within: memory) { [files] _ in
+                    throw files.reject(metadata, for: .memoryShortage, isOnlyLeaders: isOnlyLeaders)
                 }
             default: imported(result, message, number: number)
             }

@@ -3,7 +3,27 @@ import Testing
 
 @testable import V2Store
 
+private protocol HasCapacity { var capacity: Int { get } }
+extension Array: HasCapacity {}
+
 @Suite struct WatchTests {
+    @Test(arguments: [false, true]) func theListOfACrowdIsFreed(byEvent: Bool) throws {
+        let store = Store()
+        func capacity() throws -> Int {
+            let lists = Mirror(reflecting: store.hub).descendant("watchers") as? [any HasCapacity]
+            return try #require(lists).reduce(0) { $0 + $1.capacity }
+        }
+        let ids: ClosedRange<UInt64> = 1...1000
+        for id in ids { _ = try store.watch("/1/k", id) }
+        #expect(try capacity() >= 1000)
+        if byEvent {
+            try store.set("/1/k", "v")
+        } else {
+            for id in ids { store.cancelWatch(WatcherID(id)) }
+        }
+        #expect(try capacity() == 0)
+    }
+
     @Test func allWatchersShareOneEvent() throws {
         let store = Store()
         for id in 1...100 as ClosedRange<UInt64> {
