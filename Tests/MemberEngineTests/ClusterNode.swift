@@ -17,6 +17,8 @@ final class ClusterNode {
     var configuration: EngineConfiguration
     /// Whether waits below a millisecond need the clock, too.
     var timesShortWaits = false
+    /// What the process would report at once.
+    let residentBytes = SleepingLock<Int?>(nil)
     /// Takes effect with the next restart.
     var claim: HistoryClaim?
     private(set) var disconnected: [MemberID] = []
@@ -77,7 +79,7 @@ final class ClusterNode {
             directory,
             identity: WALMetadata(
                 memberID: configuration.member, clusterID: configuration.cluster),
-            snapshotsMax: 2)
+            snapshotsMax: 2, residentBytes: { [residentBytes] in residentBytes.withLock { $0 } })
         engine = Self.makeEngine(
             configuration, hardState, entries, nil, clocks: cluster.clocks(of: i))
         begin()

@@ -74,7 +74,8 @@ extension EngineCluster {
 }
 
 extension V3Command {
-    static func puts(_ numbers: Range<Int>) -> V3Command {
-        .txn(TxnRequest(success: numbers.map { .put(PutRequest(key: Array("k\($0)".utf8))) }))
+    static func puts(_ numbers: Range<Int>, lease: Int64 = 0) -> V3Command {
+        let keys = numbers.map { Array("k\($0)".utf8) }
+        return .txn(TxnRequest(success: keys.map { .put(PutRequest(key: $0, lease: lease)) }))
     }
 }

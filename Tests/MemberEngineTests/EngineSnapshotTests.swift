@@ -146,6 +146,39 @@ import Testing
         #expect(cluster.tick(until: { root == nil }))
     }
 
+    /// Returns the leader's state after a write, and the message that announces it.
+    private func snapshot(of leader: Int, _ cluster: EngineCluster) -> (ReceivedSnapshot, Message) {
+        _ = cluster.put("/k", "v", on: leader)
+        cluster.tick()
+        var image = cluster[leader].state.image()
+        image.store.queue = nil
+        var message = Message(.snapshot, from: cluster.ids[leader], term: cluster[leader].term)
+        message.snapshot = Snapshot(metadata: image.metadata)
+        return (ReceivedSnapshot(metadata: image.metadata, image: image, stateBytes: 0), message)
+    }
+
+    @Test func aRepeatedSnapshotDoesNotReplaceTheAcceptedOne() throws {
+        let (cluster, leader) = try EngineCluster.started(size: 3)
+        let follower = (leader + 1) % 3
+        cluster.cutOff = [follower]
+        let (received, message) = snapshot(of: leader, cluster)
+        #expect(cluster[follower].receive(received, with: message))
+        #expect(!cluster[follower].receive(received, with: message))
+    }
+
+    /// The second job of an import keeps its sender for another turn.
+    @Test(arguments: [false, true]) func onlyANeededSnapshotGetsAnExpiryIndex(isNeeded: Bool) throws
+    {
+        let (cluster, leader) = try EngineCluster.started(size: 3)
+        let node = cluster.members[(leader + 1) % 3]
+        if isNeeded { cluster.cutOff = [(leader + 1) % 3] }
+        let (received, message) = snapshot(of: leader, cluster)
+        try #require(node.engine.needsSnapshot(of: message) == isNeeded)
+        node.driver?.importSnapshot(of: message) { _ in received }
+        _ = node.turn(isStalled: false)
+        #expect(node.engine.snapshotSender == (isNeeded ? message.from : MemberID.none))
+    }
+
     private func startedWithoutSnapshots() throws -> (EngineCluster, leader: Int) {
         try EngineCluster.started(size: 3) { ($0.trimLogBytes, $0.catchUpEntries) = (1000, 5) }
     }

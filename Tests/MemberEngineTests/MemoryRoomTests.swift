@@ -42,6 +42,31 @@ import V3Store
         #expect(refusals(of: [keep], on: leader, cluster) == [.memoryFull(cluster.ids[leader])])
     }
 
+    @Test func eachCopyCountsWithTheWritesAheadOfIt() throws {
+        let (cluster, leader) = try EngineCluster.withV3()
+        let keys: [[UInt8]] = [[1], [2], [3]]
+        let puts = { (count: Int) in
+            keys.map {
+                V3Command.put(PutRequest(key: $0, value: .init(repeating: 1, count: count)))
+            }
+        }
+        #expect(refusals(of: puts(1), on: leader, cluster) == [nil, nil, nil])
+        measure(percent: 55, on: leader, cluster)
+        let copies = TxnRequest(success: keys.map { .put(PutRequest(key: $0, ignoreValue: true)) })
+        let found = refusals(of: puts(200_000) + [.txn(copies)], on: leader, cluster)
+        #expect(found == [nil, nil, nil, .tooManyBytes(limit: Self.limitBytes / 10)])
+    }
+
+    @Test func theMarginsOfCopiesDoNotMultiply() throws {
+        let (cluster, leader) = try EngineCluster.withV3()
+        cluster.run(.puts(0..<10), on: leader)
+        cluster.measureMemory(percent: 10, of: 256 << 20, on: leader)
+        let puts = (0..<10).map { PutRequest(key: Array("k\($0)".utf8), ignoreValue: true) }
+        let copies = V3Command.txn(TxnRequest(success: puts.map { .put($0) }))
+        let found = refusals(of: Array(repeating: copies, count: 20), on: leader, cluster)
+        #expect(found.allSatisfy { $0 == nil })
+    }
+
     @Test func aDeepKeyOfV2CountsWithItsDirectories() throws {
         let (cluster, leader) = try EngineCluster.started()
         measure(percent: 55, on: leader, cluster)

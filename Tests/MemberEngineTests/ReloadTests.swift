@@ -72,6 +72,14 @@ import V3Store
         #expect(throws: MemoryShortage.self) { try memory.requireBriefly(995 << 20) }
     }
 
+    @Test func savingGetsNoMoreThanTheAddressSpace() throws {
+        let memory = MemoryCeiling(
+            bytesMax: 900 << 20, briefBytes: 80 << 20, residentBytes: { 0 },
+            unmappedBytes: { 30 << 20 })
+        try memory.requireBriefly(10 << 20)
+        #expect(throws: MemoryShortage.self) { try memory.requireBriefly(60 << 20) }
+    }
+
     @Test func theFollowerFreesItsKeysFirstAndItsReadsWait() throws {
         let (cluster, _, follower) = try withDroppedKeys()
         #expect(

@@ -3,6 +3,7 @@ import ProcessSupport
 import TestSupport
 import TestTraits
 import Testing
+import V3Model
 
 /// Data that were written without a memory limit meet one. A start refuses them and says what they
 /// need, and a running member stays behind.
@@ -104,6 +105,58 @@ extension LimitedMemberTests {
         try keys.put("last")
         cluster.killNine(0)
         _ = try requireRefusals(of: cluster.setups[0], alsoWith: ["--rejoin"])
+    }
+
+    /// Returns a transaction that copies the values of the first keys of `fill("k")`.
+    private func copies(count: Int) -> TxnRequest {
+        let keys = (0..<count).map { Array(KeysClient.name("k", $0).utf8) }
+        return TxnRequest(success: keys.map { .put(PutRequest(key: $0, ignoreValue: true)) })
+    }
+
+    /// Few of them are in the tail that a start leaves to the engine, and many begin before it.
+    @Test(arguments: [80, 8000]) func putsThatKeepTheirValueCountInAReplay(count: Int) throws {
+        let cluster = try KvdCluster(size: 1).started()
+        let (keys, putCount) = (try KeysClient(cluster, 0), count > 80 ? 10 : 1)
+        try keys.fill("k", count: putCount, valueBytes: 80_000_000 / count / putCount)
+        for _ in 0..<count { try keys.txn(copies(count: putCount)) }
+        cluster.members[0]?.stop(SIGKILL)
+        _ = try requireRefusals(of: cluster.setups[0])
+    }
+
+    @Test(arguments: [true, false]) func impliedDirectoriesCountInALoad(hasSnapshot: Bool) throws {
+        let cluster = try KvdCluster(size: 1, extra: hasSnapshot ? Self.expiryFlags : []).started()
+        let (client, chain) = (try cluster.client(0), String(repeating: "/d", count: 1000))
+        for number in 0..<300 {
+            try #require(try client.request("PUT", "/v2/keys/\(number)\(chain)").status == 201)
+        }
+        try waitUntil("a snapshot", within: .seconds(60)) {
+            _ = try client.request("PUT", "/v2/keys/last", form: "value=1")
+            return !hasSnapshot || cluster.lastSnapshotIndex(of: 0) > 300
+        }
+        cluster.killNine(0)
+        _ = try requireRefusals(of: cluster.setups[0])
+    }
+
+    /// The entry is short, and its member has no limit.
+    @Test func aVoterWithASmallerLimitSurvivesCopiesOfValues() throws {
+        let cluster = try KvdCluster(size: 3, extra: ["--election-timeout", "1000"])
+        for member in 0..<2 { try cluster.start(member) }
+        try cluster.start(2, adding: flags(limitMiB: 64))
+        try cluster.waitReady()
+        let (keys, small) = (try KeysClient(cluster, 0), try #require(cluster.members[2]))
+        let value = [UInt8](repeating: 1, count: 1 << 20)
+        for number in 0..<32 {
+            try waitUntil("a put") {
+                (try? keys.put(KeysClient.name("k", number), value))
+                    != nil
+            }
+        }
+        try waitUntil("copies") { (try? keys.txn(copies(count: 32))) != nil }
+        try wait(for: "accepts no more entries", in: small, belowMiB: 64)
+        try waitUntil("a compaction") { (try? keys.compact(keys.put("last"))) != nil }
+        try waitUntil("the last key", within: .seconds(120)) {
+            (try? KeysClient(cluster, 2).range(RangeRequest(key: Array("last".utf8))))?.count == 1
+        }
     }
 
     /// Each takes the memory of its whole path, which a snapshot has only once.

@@ -24,16 +24,20 @@ package final class MemoryCeiling: Sendable {
     private let bytesMax: Int
     private let briefBytes: Int
     private let residentBytes: @Sendable () -> Int?
+    private let unmappedBytes: @Sendable () -> Int?
     private let onShortage: @Sendable () -> Void
     /// The input that certainly fits, by the last measurement.
     private let allowedBytes = Atomic(0)
 
-    /// - Parameter briefBytes: what `requireBriefly` may take above `bytesMax`.
+    /// - Parameters:
+    ///   - briefBytes: what `requireBriefly` may take above `bytesMax`.
+    ///   - unmappedBytes: the address space that is left, if that is limited.
     package init(
         bytesMax: Int, briefBytes: Int = 0, onShortage: @escaping @Sendable () -> Void = {},
-        residentBytes: @escaping @Sendable () -> Int?
+        residentBytes: @escaping @Sendable () -> Int?,
+        unmappedBytes: @escaping @Sendable () -> Int? = { AddressSpace.limited?.roomBytes() }
     ) {
-        self.briefBytes = briefBytes
+        (self.briefBytes, self.unmappedBytes) = (briefBytes, unmappedBytes)
         (self.bytesMax, self.onShortage, self.residentBytes) = (bytesMax, onShortage, residentBytes)
     }
 
@@ -58,9 +62,11 @@ package final class MemoryCeiling: Sendable {
     package var isLimited: Bool { bytesMax < .max }
 
     /// Measures the bytes that are left. They are negative above the ceiling.
-    package func roomBytes() -> Int {
-        let room = bytesMax - (residentBytes() ?? 0)
-        guard isLimited, let unmapped = AddressSpace.limited?.roomBytes() else { return room }
+    package func roomBytes() -> Int { roomBytes(adding: 0) }
+
+    private func roomBytes(adding extraBytes: Int) -> Int {
+        let room = bytesMax - (residentBytes() ?? 0) + extraBytes
+        guard isLimited, let unmapped = unmappedBytes() else { return room }
         return min(room, unmapped - Self.marginBytes(of: bytesMax))
     }
 
@@ -69,11 +75,13 @@ package final class MemoryCeiling: Sendable {
     package func canSpare(_ bytes: Int = 0) -> Bool { roomBytes() > (48 << 20) + 12 * bytes }
 
     /// Throws unless `bytes` more fit.
-    package func require(_ bytes: Int = 0) throws(MemoryShortage) {
-        var room = roomBytes()
+    package func require(_ bytes: Int = 0) throws(MemoryShortage) { try require(bytes, adding: 0) }
+
+    private func require(_ bytes: Int, adding extraBytes: Int) throws(MemoryShortage) {
+        var room = roomBytes(adding: extraBytes)
         if room < bytes {
             Heap.trim()
-            room = roomBytes()
+            room = roomBytes(adding: extraBytes)
         }
         guard room >= bytes else {
             onShortage()
@@ -85,7 +93,7 @@ package final class MemoryCeiling: Sendable {
 
     /// Like `require`, for memory that is freed before the load ends.
     package func requireBriefly(_ bytes: Int) throws(MemoryShortage) {
-        try require(max(0, bytes - briefBytes))
+        try require(bytes, adding: min(bytes, briefBytes))
     }
 
     /// Throws unless one step of a load can take `bytes`, which may reach into the margin. It is
@@ -97,6 +105,11 @@ package final class MemoryCeiling: Sendable {
     /// Takes the size of each piece that a load has read. Measures more often as the room shrinks.
     package func advance(_ bytes: Int) throws(MemoryShortage) {
         if allowedBytes.subtract(bytes, ordering: .relaxed).newValue < 0 { try require() }
+    }
+
+    /// Whether a load can take `bytes` that the size of its input does not show.
+    package func admits(_ bytes: Int) -> Bool {
+        (try? bytes > Self.pieceBytes / 8 ? require(bytes) : advance(bytes)) != nil
     }
 
     /// Whether a load can keep a copy of the piece that it has read.

@@ -81,9 +81,10 @@ extension Raft {
     /// - Parameter commit: the commit index of a member that lacks the last applied entry.
     mutating func requestState(of member: MemberID, withEntriesAfter commit: UInt64? = nil) {
         guard needsStateTransfer, snapshotSender == .none, understandsReads(member) else { return }
+        let index = max(appliedIndex, member == leader && commit == nil ? stateIndexMin : 0)
         var request = Message(
-            .readIndex, to: member, from: id, term: term, logTerm: log.term(at: appliedIndex) ?? 0,
-            index: appliedIndex, context: Self.bytes(of: 0))
+            .readIndex, to: member, from: id, term: term, logTerm: log.term(at: index) ?? 0,
+            index: index, context: Self.bytes(of: 0))
         request.readPurpose = .state
         if let commit {
             guard commit >= log.offset, commit < appliedIndex else { return }

@@ -93,6 +93,8 @@ public struct Raft: Sendable {
     package var isDiskFull = false
     /// The owner has no memory for further entries. They are ignored, as at the backlog's limit.
     package var declinesEntries = false
+    /// A committed entry that a state transfer from the leader has to cover.
+    package var stateIndexMin: UInt64 = 0
     /// The most unapplied bytes while this member catches up. See `entriesThatFit`.
     package var catchUpBytesMax = Int.max
     /// Whether that limit has declined the last append.

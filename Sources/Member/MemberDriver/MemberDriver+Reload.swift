@@ -25,6 +25,16 @@ extension MemberDriver {
 
     /// Takes a measurement of this member's memory, or nil if it has no limit.
     package func memoryMeasured(_ use: MemoryUse?) {
+        var use = use
+        // The measurement may have waited for a turn that took memory.
+        if let old = use?.residentBytes, let now = files.residentBytes(), now > old {
+            use?.usedBytes += now - old
+            use?.residentBytes = now
+        }
+        if engine.awaitsMeasurement {
+            advance()
+            needsTurn()
+        }
         engine.memoryMeasured(use)
         files.incoming.setRoom(bytes: engine.roomForSnapshot, below: ceiling())
     }
@@ -130,11 +140,6 @@ extension MemberDriver {
         files.incoming.setIsPaused(true)
         let count = 5 << min(engine.memory.oversizedSnapshotCount - 1, 6)
         log.error("\(failure.text(limitBytes: limitBytes))")
-        // A load's second job has held the state until its end.
-        io.run(.takeSnapshot) {
-            Heap.trim()
-        } then: { _ in
-        }
         resumeSnapshots(after: count, limitBytes: limitBytes, number: number)
     }
 

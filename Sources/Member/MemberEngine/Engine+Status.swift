@@ -95,6 +95,9 @@ extension Engine {
             && (snapshotDebt != nil || state.hasCompactedVersions)
     }
 
+    /// Whether a committed entry waits for the next measurement. See `CostlyEntry`.
+    package var awaitsMeasurement: Bool { costlyEntry.waits }
+
     /// The memory that a leader's state may take beside this member's own; nil without a limit.
     package var roomForSnapshot: Int? {
         memory.use.map {

@@ -51,6 +51,7 @@ package final class Engine {
     private(set) var followerClock: FollowerClock
     /// Committed entries that wait for the next turn, because the first has used up this one's.
     private var unapplied: ArraySlice<Entry> = []
+    private(set) var costlyEntry: CostlyEntry
     private var lookAhead = LookAhead()
     private(set) var snapshots: Snapshots
     package private(set) var snapshotWaits: SnapshotWaits
@@ -111,6 +112,7 @@ package final class Engine {
         leaders = LeaderTracker(timeouts, now: monotonic, wall: wall)
         disk = DiskHealth(configuration)
         memory = MemoryHealth(configuration)
+        costlyEntry = CostlyEntry(configuration)
         v3 = V3Duties(configuration, now: monotonic, wall: wall)
         sharing = SharedLogDuties(configuration)
         updateMembership()
@@ -174,7 +176,7 @@ extension Engine {
         if !needsStateTransfer, isHealthy { proposeHash(hashes.lost(now: now)) }
         let standing = standing
         let commands = v3.tick(
-            &raft, state, standing: standing, isMemoryFull: memory.stopsGrowth, now: now,
+            &raft, state, standing: standing, isMemoryFull: memory.needsAlarm, now: now,
             into: &effects)
         for command in commands { proposals.add(.v3(command), now: now) }
     }
@@ -233,7 +235,8 @@ extension Engine {
         var budget = (isFirstPump ? .max : configuration.flow.turnBytes) - spentBytes
         defer {
             effects.hasEntriesToApply =
-                stopReason == nil && (raft.hasEntriesToApply || !unapplied.isEmpty)
+                stopReason == nil && !costlyEntry.waits
+                && (raft.hasEntriesToApply || !unapplied.isEmpty)
         }
         while let ready = raft.takeReady(withCommitted: budget > 0 && unapplied.isEmpty) {
             for entry in ready.committed { budget -= entry.costBytes }
@@ -823,15 +826,43 @@ extension Engine {
         let isUnprotected = state.logMode.admitsEtcds || !catchingUp.isDone(applied: appliedIndex)
         raft.declinesEntries =
             isUnprotected && membership[memberID] == nil && memory.level == .exhausted
+        renewAllowance(use)
         raft.catchUpBytesMax = memory.limitCatchUp(
             hasDeclined: raft.hasDeclinedCatchUp,
+            isStuck: costlyEntry.waits && !isLeader && !waitsForMemory,
             setAsideBytes: state.orderingBytes + 2 * catchUpBufferBytes)
-        memory.limitEntries(declinesAll: raft.declinesEntries)
+        memory.limitEntries(declinesAll: raft.declinesEntries, canReload: isKvd(leader))
         // An etcd sends no snapshot on request.
         guard isKvd(leader), !needsStateTransfer, !isTakingSnapshot, memory.beginsReload(now: now)
         else { return }
         log.notice("this member frees its keys, and asks the leader for a snapshot")
+        if costlyEntry.waits { raft.stateIndexMin = appliedIndex + 1 }
         if let old = dropKeys(awaiting: .none) { effects.garbage.append(old) }
+    }
+
+    private func renewAllowance(_ use: MemoryUse?) {
+        // A member that campaigns has to apply the changes of members first.
+        let isElecting = leader == .none && !costlyEntry.isOverdue(now: now)
+        let canStayBehind = memory.fullMembers.isEmpty && (isLeader || isKvd(leader) || isElecting)
+        var allowance = costlyEntry.measured(use, canStayBehind: canStayBehind)
+        if state.isWithinEntry { allowance?.limit(to: state.allowance ?? Allowance()) }
+        if costlyEntry.waits, isLeader, !isHandingOver, !yieldForMemory() {
+            allowance = costlyEntry.release()
+        }
+        state.allowance = allowance
+    }
+
+    /// Returns whether a transfer began.
+    private func yieldForMemory() -> Bool {
+        let voters = ([raft.successor].compactMap { $0 } + membership.ids).filter { $0 != memberID }
+        let full = memory.fullMembers
+        while let heir = costlyEntry.nextHeir(among: voters.filter { !full.contains($0) } + voters)
+        {
+            guard (try? handOverLeadership(to: heir)) != nil else { continue }
+            log.warning("this member lacks the memory for an entry: it asks \(heir) to lead")
+            return true
+        }
+        return false
     }
 
     /// A leader's snapshot could not be loaded within the memory limit.
@@ -921,10 +952,10 @@ extension Engine {
     /// Takes a leader's snapshot, which must be a durable file, and the message that announces it.
     /// Returns whether Raft accepted it. The next pump then installs it.
     package func receive(_ snapshot: ReceivedSnapshot, with message: Message) -> Bool {
-        let isDamaged = isDamaged
+        let (isDamaged, isNeeded) = (isDamaged, needsSnapshot(of: message))
         heard(from: message.from)
         raft.step(message)
-        guard raft.snapshotToInstall == snapshot.metadata else { return false }
+        guard isNeeded, raft.snapshotToInstall == snapshot.metadata else { return false }
         snapshots.accept(snapshot, repairsState: isDamaged)
         return true
     }
@@ -945,6 +976,7 @@ extension Engine {
         raft.snapshotSender = sender
         raft.requestStateTransfer()
         unapplied = []
+        costlyEntry.release()
         return state.dropKeys()
     }
 
@@ -956,6 +988,7 @@ extension Engine {
         state.moveChanges(into: &effects.changes)
         if let old = state.collectGarbage() { effects.garbage.append(old) }
         (unapplied, hasDroppedSoundKeys) = ([], false)
+        costlyEntry.release()
         hashes.stateReplaced()
         memory.snapshotLoaded()
         proposals.snapshotInstalled()
@@ -973,7 +1006,7 @@ extension Engine {
     /// the turn that are spent.
     private func resumeApplying() -> Int {
         state.removalBudget = isFirstPump ? .max : 2 * configuration.expiryStepCount
-        if waitsForMemory, !isFirstPump { return .max }
+        if costlyEntry.waits || (waitsForMemory && !isFirstPump) { return .max }
         // An accepted snapshot covers the entries, and Raft already has its members.
         guard !unapplied.isEmpty, raft.snapshotToInstall == nil else { return 0 }
         let entries = exchange(&unapplied, with: [])
@@ -992,6 +1025,9 @@ extension Engine {
             if state.hasGarbage, let old = state.collectGarbage() { effects.garbage.append(old) }
             switch applied {
             case .nothing: if state.hasMissedEtcdData(in: entry) { fetchEtcdData() }
+            case .lacksMemory(let surplus):
+                costlyEntry.wait(for: surplus, at: entry.index, now: now)
+                fallthrough
             case .unfinished:
                 unapplied = entries[position...]
                 break applying

@@ -133,7 +133,10 @@ package struct EtcdImport {
         let (keys, doubts) = try rewound(contents, storage, memory)
         for doubt in doubts { state.etcdReplay.note(doubt.kind, at: doubt.index) }
         let view = contents.view(after: base.index, keys: keys)
-        state.importEtcdData(view, missed: missed.filter { $0.index > index })
+        let lacking = missed.filter { $0.index > index }
+        do { try state.importEtcdData(view, missed: lacking, within: memory) } catch {
+            throw .memoryShortage
+        }
     }
 
     private typealias Rewound = (keys: RevisionView, doubts: [EtcdDoubt])

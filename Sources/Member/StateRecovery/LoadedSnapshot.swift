@@ -121,7 +121,9 @@ package enum SnapshotLoadError: Error, CustomStringConvertible {
         self = error.isDamage ? .damaged("\(error)") : .unreadable("\(error)", cause)
     }
 
-    init(_ error: StateError, in path: String) { self = .damaged("\(path): \(error).") }
+    init(_ error: StateError, in path: String) {
+        self = error.code == .memoryShortage ? .memoryShortage : .damaged("\(path): \(error).")
+    }
 
     package var description: String {
         switch self {

@@ -14,8 +14,9 @@ extension StartingPoint {
         _ directory: DataDirectory<IO>, _ options: Recovery<IO>.Options, appliesAll: Bool,
         importsEtcdData: Bool = true
     ) throws(RecoveryError) -> (replay: StreamedReplay, isImport: Bool) {
+        let member = verified.log.metadata.memberID
         let replay = StreamedReplay(
-            ReplayedLog(after: snapshot, state, member: verified.log.metadata.memberID), state,
+            ReplayedLog(after: snapshot, state, member: member, within: options.memory), state,
             monotonic: options.monotonic, wall: options.unixSeconds &* 1_000_000_000,
             within: options.memory, options.logger)
         var isImport = false

@@ -69,7 +69,7 @@ struct StateLoad: ~Copyable {
         self.memory = memory
         prefaulter = HeapPrefaulter(inputBytes: reader.stateBytes, on: pool)
         decompressions = JobQueue(on: pool) { $0.run() }
-        decoder = StateDecoder(sharing: earlier, pool: pool)
+        decoder = StateDecoder(sharing: earlier, pool: pool, within: memory)
     }
 
     /// Starts to decompress `block`, and replaces it by a used one. Returns the oldest
@@ -93,7 +93,7 @@ struct StateLoad: ~Copyable {
             (mapsAhead, nextMeasurement) = (memory.canSpare(), stateBytes + Self.unmeasuredBytes)
         }
         if mapsAhead { prefaulter?.advance() }
-        do { try decoder.prepare(for: bytes.count, within: memory) } catch { throw .memoryShortage }
+        do { try decoder.prepare(for: bytes.count) } catch { throw .memoryShortage }
         do throws(StateError) { try decoder.append(bytes, keptBy: block) } catch {
             throw SnapshotLoadError(error, in: block.path)
         }

@@ -78,9 +78,13 @@ final class StreamedReplay {
             self.report(lastIndex: lastIndex)
         }
         // The engine would apply the tail without a check.
-        if memory.roomBytes() < keptBytes * MemoryCeiling.growthMax + state.deletionBytesMax {
+        if memory.isLimited, memory.roomBytes() < tailBytesMax {
             try applyKept { $0.index <= commit }
         }
+    }
+
+    private var tailBytesMax: Int {
+        keptBytes * MemoryCeiling.growthMax + state.deletionBytesMax + state.addedBytesMax(of: kept)
     }
 
     /// Gathers the entries into pieces. A large entry is a piece by itself.
@@ -118,6 +122,7 @@ final class StreamedReplay {
         while count < kept.count, isCommitted(kept[count]) {
             guard fits(kept[count]) else { throw .memoryShortage }
             guard replayed.apply(kept[count], to: state, monotonic: monotonic, wall: wall) else {
+                if replayed.lacksMemory { throw .memoryShortage }
                 return
             }
             kept[count].data = []
@@ -125,14 +130,10 @@ final class StreamedReplay {
         }
     }
 
-    /// A short entry can delete all keys, and each deletion takes memory.
+    /// Checks the entry's size. `ReplayedLog` checks what that does not show.
     private func fits(_ entry: Entry) -> Bool {
-        do { try memory.requireStep((Self.copyCount - 1) * entry.data.count) } catch {
-            return false
-        }
-        let bytes = state.deletionBytes(of: entry)
-        guard bytes <= EntryPiece.fullBytes else { return (try? memory.require(bytes)) != nil }
-        return (try? memory.advance(bytes + entry.data.count)) != nil
+        (try? memory.requireStep((Self.copyCount - 1) * entry.data.count)) != nil
+            && (try? memory.advance(entry.data.count)) != nil
     }
 
     private func apply(_ piece: EntryPiece, nextBytesMax: Int) throws(RecoveryError) {
@@ -146,7 +147,7 @@ final class StreamedReplay {
             do { try memory.require() } catch { throw .memoryShortage }
         }
         piece.forEach(preparing: state) { entry, isKept in
-            isShort = isShort || (isTight && !fits(entry))
+            isShort = isShort || replayed.lacksMemory || !fits(entry)
             guard !isShort else { return }
             if isKept || !replayed.apply(entry, to: state, monotonic: monotonic, wall: wall) {
                 // A copy of its own size, because the piece reuses the entry's memory.
@@ -155,7 +156,7 @@ final class StreamedReplay {
                     Entry(kind: entry.kind, term: entry.term, index: entry.index, data: data))
             }
         }
-        guard !isShort else { throw .memoryShortage }
+        guard !isShort, !replayed.lacksMemory else { throw .memoryShortage }
         self.replayed = replayed
         _ = state.collectGarbage()
     }

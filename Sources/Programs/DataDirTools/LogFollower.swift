@@ -35,7 +35,8 @@ final class LogFollower {
     init(_ state: MemberState, until target: RestorePoint) {
         (self.state, self.target) = (state, target)
         snapshot = WALSnapshotRecord(index: state.appliedIndex, term: state.appliedTerm)
-        (log, replayed) = (CommittedLog(after: snapshot), ReplayedLog(reading: state))
+        log = CommittedLog(after: snapshot)
+        replayed = ReplayedLog(reading: state, within: Progress.ceiling)
         isDone = snapshot.index > 0 && target.isReached(by: state)
         guard case .time(let time) = target else { return }
         search = TimeSearch(for: time, term: snapshot.term)

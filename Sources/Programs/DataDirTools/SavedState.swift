@@ -68,7 +68,7 @@ struct SavedState {
     private static func apply(
         _ entries: [Entry], to state: MemberState, _ files: MemberFiles
     ) throws(DumpError) {
-        var replayed = ReplayedLog(reading: state)
+        var replayed = ReplayedLog(reading: state, within: Progress.ceiling)
         for entry in entries {
             guard let problem = replayed.follow(entry, on: state) else { continue }
             throw DumpError(

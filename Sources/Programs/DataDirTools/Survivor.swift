@@ -61,7 +61,7 @@ package struct Survivor {
         let source = try StateSource.load(path, wal: wal, options, storage, Progress(nil))
         (self.path, state, membership) = (path, source.state, source.state.membership)
         (member, cluster) = (source.metadata.memberID, source.metadata.clusterID)
-        var replayed = ReplayedLog(reading: source.state)
+        var replayed = ReplayedLog(reading: source.state, within: Progress.ceiling)
         for entry in source.tail {
             if let problem = replayed.follow(entry, on: source.state) {
                 throw DumpError("\(path): \(problem).")

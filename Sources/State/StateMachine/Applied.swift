@@ -8,6 +8,8 @@ package enum Applied {
     case command(Outcome)
     /// The entry has used up `MemberState.removalBudget`, and has to be applied again.
     case unfinished
+    /// The entry exceeds `MemberState.allowance`. It is not begun, and has to be applied again.
+    indirect case lacksMemory(Surplus)
     /// The change for Raft, or nil if it was refused.
     indirect case confChange(ConfChange?, Result<Membership.Effect, MembershipError>)
     /// The entry is of neither API. The member must stop, because its state would differ from

@@ -1,4 +1,5 @@
 package import Cluster
+package import Platform
 package import V2Store
 import ProtoWire
 package import RaftModel
@@ -32,6 +33,8 @@ package final class MemberState {
     /// The number of keys that may still expire or be deleted, or other work of v3 that takes as
     /// long. The engine renews it for each turn.
     package var removalBudget = Int.max
+    /// nil without a memory limit. The engine renews it after each measurement.
+    package var allowance: Allowance?
     /// Whether the entry after `appliedIndex` is begun: see `Applied.unfinished`.
     package private(set) var isWithinEntry = false
     /// Changes when the state is replaced by one that does not continue it. Revisions from before
@@ -103,9 +106,11 @@ package final class MemberState {
         case .normal: applied = applyNormal(entry, monotonic: monotonic, wall: wall)
         case .confChange: applied = applyConfChange(entry, monotonic: monotonic, wall: wall)
         }
-        if case .unfinished = applied { return applied }
-        if case .conflict = applied { return applied }
-        if case .unknown = applied, !acceptsAnyVersion, !isOfEtcd3(entry) { return applied }
+        switch applied {
+        case .unfinished, .lacksMemory, .conflict: return applied
+        case .unknown: if !acceptsAnyVersion, !isOfEtcd3(entry) { return applied }
+        case .nothing, .command, .confChange: break
+        }
         if entry.term != appliedTerm || mayBeAtTermStart {
             mayBeAtTermStart = entry.term != appliedTerm
             termMarks.applied(entry, after: (appliedIndex, appliedTerm))
@@ -182,6 +187,11 @@ package final class MemberState {
             if command.method == .sync {
                 return applySync(view, term: entry.term, monotonic: monotonic)
             }
+            if allowance != nil, let surplus = Surplus(view, entryBytes: bytes.count),
+                allowance?.take(surplus) == false
+            {
+                return .lacksMemory(surplus)
+            }
             return .command(apply(command, view, monotonic: monotonic, wall: wall))
         }
     }
@@ -198,6 +208,11 @@ package final class MemberState {
             var request: V3Entry
             do throws(MessageError) { request = try V3Entry.decode(bytes) } catch {
                 return .unknown(problem: "\(error)")
+            }
+            if allowance != nil, !isWithinEntry {
+                var surplus = Surplus(request.command, in: v3.store)
+                if allowance?.covers(surplus) == false { surplus = v3.narrow(surplus, of: request) }
+                if allowance?.take(surplus) == false { return .lacksMemory(surplus) }
             }
             if !logMode.isOwn {
                 switch translate(request, at: entry.index) {
@@ -310,15 +325,24 @@ package final class MemberState {
     /// - Parameters:
     ///   - view: its `skipsThrough` is the last entry that it has after the `missed` ones.
     ///   - missed: v3 entries that this state has passed, but the database lacks.
-    package func importEtcdData(_ view: V3View, missed: [Entry]) {
-        v3.restore(view)
+    package func importEtcdData(
+        _ view: V3View, missed: [Entry], within memory: MemoryCeiling
+    ) throws(MemoryShortage) {
+        importEtcdData(view)
         for entry in missed {
             guard let decoded = try? V3Entry.decode(entry.data),
                 let request = try? translate(decoded, at: entry.index).get()
             else { continue }
+            let bytes = entry.data.count + Surplus(request.command, in: v3.store).leastBytes
+            guard memory.admits(bytes) else { throw MemoryShortage() }
             var budget = Int.max
             _ = v3.apply(request, index: entry.index, budget: &budget)
         }
+    }
+
+    /// Takes the v3 state from a database that lacks no entry.
+    package func importEtcdData(_ view: V3View) {
+        v3.restore(view)
         authRevision += 1
     }
 

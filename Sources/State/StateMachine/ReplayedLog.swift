@@ -1,4 +1,5 @@
 import Cluster
+package import Platform
 package import RaftModel
 
 /// The committed entries that a start has applied to the snapshot's state before the engine runs.
@@ -17,16 +18,23 @@ package struct ReplayedLog: Sendable {
     package private(set) var end: SnapshotMetadata
     /// The size of the applied entries' data.
     package private(set) var dataBytes = 0
+    /// Whether the replay has ended before an entry that exceeds the memory limit.
+    package private(set) var lacksMemory = false
     private let member: MemberID?
+    private let memory: MemoryCeiling
     /// nil while entries can be applied.
     private var ending: (stop: Stop?, problem: String?)?
 
     /// - Parameters:
     ///   - state: the state of `snapshot`.
     ///   - member: the replay ends with its removal. With nil it goes on.
-    package init(after snapshot: SnapshotMetadata, _ state: MemberState, member: MemberID?) {
+    ///   - memory: is asked for the `Surplus` of entries. The caller reports their sizes to it.
+    package init(
+        after snapshot: SnapshotMetadata, _ state: MemberState, member: MemberID?,
+        within memory: MemoryCeiling = .unlimited
+    ) {
         (snapshotIndex, snapshotKeyBytes) = (snapshot.index, state.keyBytes)
-        (end, self.member) = (snapshot, member)
+        (end, self.member, self.memory) = (snapshot, member, memory)
     }
 
     package var stop: Stop? { ending?.stop }
@@ -39,7 +47,7 @@ package struct ReplayedLog: Sendable {
         _ entry: Entry, to state: MemberState, monotonic: Int64, wall: Int64
     ) -> Bool {
         guard ending == nil else { return false }
-        switch state.apply(entry, monotonic: monotonic, wall: wall) {
+        switch applyIfItFits(entry, to: state, monotonic: monotonic, wall: wall) {
         case .nothing, .confChange(_, .failure): break
         case .command(let outcome):
             if let note = outcome.note { clusterChanged(note, at: entry.index) }
@@ -50,11 +58,26 @@ package struct ReplayedLog: Sendable {
             return refuse("entry \(entry.index) is not a supported command: \(text)")
         case .conflict(let conflict): return refuse("at entry \(entry.index) \(conflict)")
         case .unfinished: return refuse(nil)
+        case .lacksMemory:
+            lacksMemory = true
+            return refuse("at entry \(entry.index) \(MemoryShortage())")
         }
         (end.index, end.term) = (entry.index, entry.term)
         dataBytes += entry.data.count
         state.v3.tidyAll()
         return true
+    }
+
+    private func applyIfItFits(
+        _ entry: Entry, to state: MemberState, monotonic: Int64, wall: Int64
+    ) -> Applied {
+        if memory.isLimited { state.allowance = Allowance() }
+        let applied = state.apply(entry, monotonic: monotonic, wall: wall)
+        state.allowance = nil
+        guard case .lacksMemory(let surplus) = applied,
+            memory.admits(surplus.leastBytes)
+        else { return applied }
+        return state.apply(entry, monotonic: monotonic, wall: wall)
     }
 
     /// The entry is not applied, so the engine meets it again.

@@ -15,6 +15,11 @@ package struct StateDecoder: ~Copyable {
         case magic, start, v3, tree, events, end, done
     }
 
+    /// A directory or a lease can have a few bytes, so the memory also goes by the parts' number.
+    private static let unmeasuredPartCount = 1024
+
+    private let memory: MemoryCeiling
+    private var partsUntilMeasurement = unmeasuredPartCount
     private var builder: StoreImageBuilder?
     private var stage = Stage.magic
     private var v3 = V3View.off
@@ -38,8 +43,14 @@ package struct StateDecoder: ~Copyable {
     /// Where the open batch has begun in the stream; nil if there is none.
     private var batchOffset: UInt64?
 
-    /// - Parameter earlier: a state whose keys are used in place of equal new ones.
-    package init(sharing earlier: ReadView? = nil, pool: WorkerPool? = nil) {
+    /// - Parameters:
+    ///   - earlier: a state whose keys are used in place of equal new ones.
+    ///   - memory: the caller reports the size of each piece to it.
+    package init(
+        sharing earlier: ReadView? = nil, pool: WorkerPool? = nil,
+        within memory: MemoryCeiling = .unlimited
+    ) {
+        self.memory = memory
         jobs = pool.map { JobQueue(on: $0) { $0.run() } }
         builder = StoreImageBuilder(sharing: earlier?.v2Tree)
         earlierV3 = earlier?.v3
@@ -56,9 +67,7 @@ package struct StateDecoder: ~Copyable {
 
     /// Throws unless the incomplete part can be decoded with the next `count` bytes. Its buffer
     /// grows first, because the old buffer can stay resident.
-    package mutating func prepare(
-        for count: Int, within memory: MemoryCeiling
-    ) throws(MemoryShortage) {
+    package mutating func prepare(for count: Int) throws(MemoryShortage) {
         if leftover.count + min(count, leftover.count) > leftover.capacity {
             try memory.requireStep(leftover.count)
             leftover.reserveCapacity(2 * leftover.count)
@@ -112,9 +121,19 @@ package struct StateDecoder: ~Copyable {
             guard !reader.isBad else { throw error(.badNumber, start) }
             if reader.isShort { break }
             start = reader.offset
+            partsUntilMeasurement -= 1
+            if partsUntilMeasurement == 0 { try reportParts() }
         }
         offset += UInt64(start)
         return start
+    }
+
+    private mutating func reportParts() throws(StateError) {
+        partsUntilMeasurement = Self.unmeasuredPartCount
+        let bytes = Self.unmeasuredPartCount * MemberState.nodeBytes
+        do { try memory.advance(bytes / MemoryCeiling.growthMax) } catch {
+            throw self.error(.memoryShortage)
+        }
     }
 
     private func error(_ code: StateError.Code, _ place: Int = 0) -> StateError {

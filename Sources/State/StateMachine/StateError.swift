@@ -13,6 +13,8 @@ package struct StateError: Error, Equatable, Sendable, CustomStringConvertible {
         case counts
         case store(StoreImageError)
         case v3(String)
+        /// The bytes may be right.
+        case memoryShortage
     }
 
     package let code: Code
@@ -39,6 +41,7 @@ package struct StateError: Error, Equatable, Sendable, CustomStringConvertible {
         case .counts: "its node or event count is wrong"
         case .store(let error): error.finding
         case .v3(let problem): "in its v3 part, \(problem)"
+        case .memoryShortage: "it exceeds the memory limit"
         }
     }
 }

@@ -20,6 +20,7 @@
 ///     API ── Proposal ───────▶ engine ── entry ──▶ MemberState
 ///     API ◀─ CommandResult, StateChanges, ReadView ──┘
 ///            ClusterCommand    the engine's own commands: time, attributes, version, learners
+///            Allowance         the memory that short entries may take: see `Surplus`
 ///
 /// Deterministic: the same entries give the same state on every member and in every tool. No I/O,
 /// logging or Raft. `MemberEngine` applies what Raft commits, `kvd-dump` the committed part of a

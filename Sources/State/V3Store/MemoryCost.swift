@@ -24,8 +24,10 @@ package struct CommandCost: Equatable, Sendable {
     /// The bytes that its puts and leases add, with the reserve for their deletion.
     package var addedBytes = 0
     package var deletedCount = 0
-    /// Whether a put keeps the value that its key has by then.
-    package var copiesValue = false
+    /// The puts that keep the value that their key has by then.
+    package var copyCount = 0
+    /// The part of `addedBytes` that those copy.
+    package var copiedBytes = 0
 
     /// Both branches of a transaction count, because earlier commands can change its outcome.
     package init(_ command: V3Command, in store: RevisionStore) {
@@ -74,8 +76,10 @@ package struct CommandCost: Equatable, Sendable {
     private mutating func add(_ request: PutRequest, _ store: RevisionStore) {
         addedBytes += Self.ownBytes(of: request)
         guard request.ignoreValue else { return }
-        addedBytes += store.view.find(request.key)?.bytes.count ?? 0
-        copiesValue = true
+        let bytes = store.view.find(request.key)?.bytes.count ?? 0
+        addedBytes += bytes
+        copiedBytes += bytes
+        copyCount += 1
     }
 
     private mutating func add(_ request: DeleteRangeRequest, _ store: RevisionStore) {

@@ -74,6 +74,23 @@ import V2Store
         #expect(error?.description == MemoryShortage().description)
     }
 
+    @Test func manyShortPartsAreMeasuredWithinAPiece() throws {
+        let state = MemberState()
+        for index in 1...5 as ClosedRange<UInt64> {
+            let path = "/1/\(index)" + String(repeating: "/d", count: 500)
+            let data = Request(method: .put, path: Array(path.utf8)).encoded()
+            _ = state.apply(Entry(term: 1, index: index, data: data), monotonic: 0, wall: 0)
+        }
+        var encoder = StateEncoder(state.image())
+        var bytes: [UInt8] = []
+        while encoder.next({ bytes += $0 }) {}
+        var decoder = StateDecoder(within: MemoryCeiling(bytesMax: 1) { 2 })
+        let error = #expect(throws: StateError.self) {
+            try bytes.withUnsafeBytes { try decoder.append($0) }
+        }
+        #expect(error?.code == .memoryShortage)
+    }
+
     @Test func theRoomIsMeasuredAgainAfterABufferHasGrown() throws {
         let (state, value) = (MemberState(), [UInt8](repeating: 0x61, count: 4 << 20))
         let request = Request(method: .put, path: Array("/1/a".utf8), value: value)
@@ -81,13 +98,13 @@ import V2Store
         var encoder = StateEncoder(state.image())
         var bytes: [UInt8] = []
         while encoder.next({ bytes += $0 }) {}
-        var decoder = StateDecoder()
-        try bytes.prefix(3 << 20).withUnsafeBytes { try decoder.append($0) }
         let resident = Atomic(0)
         let memory = MemoryCeiling(bytesMax: 3 << 20) {
             resident.exchange(3 << 20, ordering: .relaxed)
         }
-        let fits = (try? decoder.prepare(for: 1 << 20, within: memory)) != nil
+        var decoder = StateDecoder(within: memory)
+        try bytes.prefix(3 << 20).withUnsafeBytes { try decoder.append($0) }
+        let fits = (try? decoder.prepare(for: 1 << 20)) != nil
         #expect(!fits)
     }
 

@@ -14,7 +14,7 @@ extension FuzzTarget {
             let entries = entries(in: input)
             let state = MemberState(options: StateOptions())
             state.importEtcdData(
-                V3View(keys: RevisionStore().view, users: UserTable(), skipsThrough: 1), missed: [])
+                V3View(keys: RevisionStore().view, users: UserTable(), skipsThrough: 1))
             for entry in [Entry()] + entries + [Entry(data: EtcdAdoption.entryData)] {
                 applyWhole(entry, to: state)
             }

@@ -1,4 +1,5 @@
 import Cluster
+import Platform
 import RaftModel
 import StateMachine
 import Testing
@@ -27,7 +28,7 @@ import V3Store
         apply(Self.version(3, 5), to: state)
         for command in commands { _ = try store.apply(command) }
         let view = V3View(keys: store.view, users: users, skipsThrough: UInt64(1 + commands.count))
-        state.importEtcdData(view, missed: [])
+        state.importEtcdData(view)
         return state
     }
 
@@ -40,6 +41,19 @@ import V3Store
         }
         #expect(state.appliedIndex == entry.index - 1)
         return conflict
+    }
+
+    @Test func aMissedEntryNeedsRoomForItsCopies() throws {
+        let large = PutRequest(key: [1], value: .init(repeating: 1, count: 1 << 20))
+        let state = try imported([.put(large)])
+        let copy = Entry(index: 3, data: Self.data(.put(PutRequest(key: [1], ignoreValue: true))))
+        func take(roomBytes: Int) throws {
+            let memory = MemoryCeiling(bytesMax: roomBytes) { 0 }
+            try state.importEtcdData(state.v3.view, missed: [copy], within: memory)
+        }
+        #expect(throws: MemoryShortage.self) { try take(roomBytes: 1 << 19) }
+        try take(roomBytes: 2 << 20)
+        #expect(state.v3.view.keys.revision == 3)
     }
 
     @Test func databasesOfDifferentIndicesLeadToOneState() throws {

@@ -31,7 +31,7 @@ import V3Store
         apply(ClusterCommand.setVersion(release.version.withoutPatch).entryData(id: 1), to: state)
         for command in commands { _ = try store.apply(command) }
         let view = V3View(keys: store.view, users: Disputed.users, skipsThrough: 1)
-        state.importEtcdData(view, missed: [])
+        state.importEtcdData(view)
         state.shareLog(with: release)
         if !isImport { state.v3.sharedLog.alarmEffect = .raised }
         return state
@@ -170,8 +170,7 @@ import V3Store
             if isRaised { try builder.add(Record(main: 9, sub: 0, kv: empty)) }
             let state = try state("3.5.16")
             state.importEtcdData(
-                V3View(keys: try builder.finish(revision: 9), users: UserTable(), skipsThrough: 1),
-                missed: [])
+                V3View(keys: try builder.finish(revision: 9), users: UserTable(), skipsThrough: 1))
             for command in [Disputed.put(1), .compaction(CompactionRequest(revision: 10))] {
                 _ = writes(command, in: state)
             }

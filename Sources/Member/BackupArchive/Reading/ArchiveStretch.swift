@@ -122,7 +122,7 @@ struct ArchiveStretch<IO: FileStorage> {
     private func replay(
         on state: MemberState, until target: RestorePoint, _ progress: (any ReadProgress)?
     ) throws(BackupError) {
-        var replayed = ReplayedLog(reading: state)
+        var replayed = ReplayedLog(reading: state, within: progress?.memory ?? .unlimited)
         progress?.begin("reading \(folder.path)", totalBytes: 0)
         for file in files
         where file.hasEntries && file.end.index > state.appliedIndex && !target.isReached(by: state)

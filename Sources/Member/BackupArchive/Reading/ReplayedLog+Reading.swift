@@ -1,12 +1,13 @@
+package import Platform
 package import RaftModel
 package import StateMachine
 
 extension ReplayedLog {
     /// A tool needs no voters, and reads on after the removal of the log's member.
-    package init(reading state: MemberState) {
+    package init(reading state: MemberState, within memory: MemoryCeiling) {
         var start = SnapshotMetadata()
         (start.index, start.term) = (state.appliedIndex, state.appliedTerm)
-        self.init(after: start, state, member: nil)
+        self.init(after: start, state, member: nil, within: memory)
     }
 
     /// Applies the next entry. Returns why it cannot be applied, or nil.

@@ -27,9 +27,10 @@ struct FetchedState: Sendable {
         }
         let state = MemberState(options: options)
         try state.restore(base, monotonic: 0, within: memory)
-        state.importEtcdData(
+        try state.importEtcdData(
             database.view(after: base.index, sharing: base.v3.sharedLog),
-            missed: missed.filter { $0.kind == .normal && LogCommand($0.data) == .v3 })
+            missed: missed.filter { $0.kind == .normal && LogCommand($0.data) == .v3 },
+            within: memory)
         // The list has no index. If it is left out here, the next comparison finds a difference.
         if !entries.contains(where: { $0.kind == .confChange && $0.index > min(index, base.index) })
         {

@@ -18,6 +18,7 @@ import StateMachine
 /// No report can stop the writes that are committed already, nor those of an etcd. A member that
 /// does not vote declines them at the level `.exhausted`. It falls behind, and stops no writes.
 /// A voter does so only at the end of its memory, and only while it is behind: see `limitCatchUp`.
+/// Any member can wait for a single entry that is too large: see `CostlyEntry`.
 package struct MemoryHealth {
     /// nil if this member has no limit.
     package private(set) var use: MemoryUse?
@@ -32,6 +33,10 @@ package struct MemoryHealth {
     private var room: MemoryRoom
     /// Whether this member lacks committed entries for which it has no memory.
     private var isHeldBack = false
+    /// Whether it has the next one, and cannot apply it.
+    private var isStuck = false
+    /// A stuck member goes on taking entries, so it stops growth until it frees its keys.
+    private var awaitsReload = false
     private var reloadAt: Int64?
     /// Each costs the leader a transfer, so the wait before the next one doubles.
     private var reloadCount = 0
@@ -62,7 +67,10 @@ package struct MemoryHealth {
     package var isFull: Bool { level >= .full }
 
     /// Whether the cluster must refuse growth for this member's sake.
-    var stopsGrowth: Bool { isFull && !declinesEntries }
+    var stopsGrowth: Bool { awaitsReload || needsAlarm }
+
+    /// Whether etcds must refuse it, too. A member without keys could not end that alarm.
+    var needsAlarm: Bool { isFull && !declinesEntries }
 
     /// Whether the cluster's state is too large for this member, which therefore stays behind.
     package var isTooSmall: Bool { declinesEntries || oversizedSnapshotCount > 0 }
@@ -134,14 +142,17 @@ package struct MemoryHealth {
 
     /// Returns `Raft.catchUpBytesMax` after a measurement.
     ///
-    /// - Parameter setAsideBytes: what a snapshot and the largest messages need for a moment.
-    mutating func limitCatchUp(hasDeclined: Bool, setAsideBytes: Int) -> Int {
+    /// - Parameters:
+    ///   - isStuck: whether this follower has no memory for its next entry.
+    ///   - setAsideBytes: what a snapshot and the largest messages need for a moment.
+    mutating func limitCatchUp(hasDeclined: Bool, isStuck: Bool, setAsideBytes: Int) -> Int {
         let wasHeldBack = exchange(&isHeldBack, with: false)
+        self.isStuck = isStuck
         guard let use else { return .max }
         let margin = max(use.bytes(percent: 5), min(use.bytes(percent: 10), Self.marginBytes))
         let room = use.limitBytes - margin - setAsideBytes - use.residentBytes
         // The buffers of declined messages come and go, which must not end the state.
-        isHeldBack = hasDeclined && room <= (wasHeldBack ? margin / 2 : 0)
+        isHeldBack = isStuck || (hasDeclined && room <= (wasHeldBack ? margin / 2 : 0))
         return isHeldBack || room <= 0 ? 0 : room / MemoryCeiling.growthMax + 1
     }
 
@@ -152,7 +163,9 @@ package struct MemoryHealth {
             reloadAt = nil
             return false
         }
-        let due = reloadAt ?? now + reportLifetime << min(reloadCount, 7)
+        // A stuck member gets a snapshot after its entry, so no transfer is in vain.
+        let delay = reportLifetime << (isStuck ? 0 : min(reloadCount, 7))
+        let due = min(reloadAt ?? .max, now + delay)
         reloadAt = now < due ? due : nil
         if now >= due { reloadCount += 1 }
         return now >= due
@@ -160,8 +173,11 @@ package struct MemoryHealth {
 
     /// Decides on `declinesEntries` after `limitCatchUp`.
     ///
-    /// - Parameter declinesAll: whether this member takes no entry at all.
-    mutating func limitEntries(declinesAll: Bool) {
+    /// - Parameters:
+    ///   - declinesAll: whether this member takes no entry at all.
+    ///   - canReload: whether the leader sends a snapshot on request.
+    mutating func limitEntries(declinesAll: Bool, canReload: Bool) {
+        awaitsReload = isStuck && canReload
         let declined = exchange(&declinesEntries, with: declinesAll || isHeldBack)
         guard declinesEntries != declined else { return }
         guard declinesEntries else { return log.notice("this member accepts entries again") }
@@ -213,12 +229,12 @@ package struct MemoryHealth {
 
     /// Adds the levels to heartbeats and their responses.
     func stamp(_ messages: inout [Message], isKvd: (MemberID) -> Bool) {
-        guard isFull || !reports.isEmpty else { return }
+        guard isFull || awaitsReload || !reports.isEmpty else { return }
         for i in messages.indices {
             let report: (member: MemberID, level: MemoryLevel)? =
                 switch messages[i].kind {
                 case .heartbeat: worst(except: messages[i].to)
-                case .heartbeatResponse where stopsGrowth: (member, level)
+                case .heartbeatResponse where stopsGrowth: (member, max(level, .full))
                 default: nil
                 }
             guard let report, isKvd(messages[i].to) else { continue }

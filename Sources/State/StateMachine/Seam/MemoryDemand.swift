@@ -1,4 +1,4 @@
-package import RaftModel
+import RaftModel
 import V2Store
 import V3Model
 import V3Store
@@ -8,8 +8,8 @@ import V3Store
 package struct MemoryDemand: Sendable {
     /// For new keys and versions, and for a response of v2 that repeats a large value.
     package var bytes = 0
-    /// For what the commands ahead of it can add to `bytes`.
-    package var marginBytes = 0
+    /// The values that it copies. The commands ahead of it can make them larger.
+    package var copyCount = 0
     /// The v3 keys that it deletes. Each takes `deletionBytes` until a compaction.
     package var deletedCount = 0
 
@@ -18,13 +18,11 @@ package struct MemoryDemand: Sendable {
 
 extension MemberState {
     /// The memory of a file or directory of v2, with its event.
-    private static let nodeBytes = 256
+    static let nodeBytes = 256
     /// A response that repeats a smaller value is like any other.
     private static let repeatedBytesMin = 4 << 10
     /// The deadline of a lease, which only the leader keeps, in tables that double when they grow.
     private static let deadlineBytes = 128
-    /// The default of `--max-request-bytes`.
-    private static let largeValueBytes = 3 << 19
 
     /// The memory that entries may need which no member can refuse: the end of all leases with all
     /// keys, and this member's election.
@@ -37,20 +35,6 @@ extension MemberState {
         max(0, v3.store.keyCount - v3.store.view.eventCount) * MemoryCost.ordering
     }
 
-    /// The most that `deletionBytes` returns.
-    package var deletionBytesMax: Int { v3.store.keyCount * MemoryCost.change }
-
-    /// Returns the memory that the deletions of an entry take while no reader keeps the old keys.
-    package func deletionBytes(of entry: Entry) -> Int {
-        guard entry.kind == .normal, entry.index > v3.skipsThrough, LogCommand(entry.data) == .v3,
-            let command = try? V3Entry.decode(entry.data).command
-        else { return 0 }
-        if case .leaseRevoke(let request) = command {
-            return v3.store.view.keyCount(ofLease: request.id) * MemoryCost.change
-        }
-        return CommandCost(command, in: v3.store).deletedCount * MemoryCost.change
-    }
-
     package func demand(of proposal: Proposal) -> MemoryDemand {
         if let bytes = proposal.fixedBytes { return MemoryDemand(bytes: bytes) }
         switch proposal.v3Command() {
@@ -60,8 +44,7 @@ extension MemberState {
         case let command?:
             let cost = CommandCost(command, in: v3.store)
             return MemoryDemand(
-                bytes: cost.addedBytes, marginBytes: cost.copiesValue ? Self.largeValueBytes : 0,
-                deletedCount: cost.deletedCount)
+                bytes: cost.addedBytes, copyCount: cost.copyCount, deletedCount: cost.deletedCount)
         }
     }
 
@@ -73,12 +56,14 @@ extension MemberState {
         {
             bytes = 3 * size
         }
-        guard request.method == .put || request.method == .post, request.refresh != true else {
-            return bytes
-        }
-        let depth = request.path.count { $0 == UInt8(ascii: "/") }
-        return bytes + request.value.count + 2 * request.path.count + depth * Self.nodeBytes
+        guard request.mayAddKeys else { return bytes }
+        return bytes + request.value.count + 2 * request.path.count + request.depth * Self.nodeBytes
     }
+}
+
+extension RequestView {
+    var mayAddKeys: Bool { (method == .put || method == .post) && refresh != true }
+    var depth: Int { path.count { $0 == UInt8(ascii: "/") } }
 }
 
 extension V3View {

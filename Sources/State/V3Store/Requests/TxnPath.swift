@@ -1,4 +1,4 @@
-internal import V3Model
+package import V3Model
 
 /// Finds the branches that a transaction and its nested ones take, a part of the keys at a time.
 /// All compares see the store as it is before the first operation.
@@ -66,5 +66,13 @@ struct TxnPath {
         } while budget > 0
         cursor = keys
         return nil
+    }
+}
+
+extension RevisionView {
+    /// Returns the operations that a transaction would run, or nil if its compares exceed `budget`.
+    package func operations(of request: TxnRequest, budget: Int) -> [RequestOp]? {
+        var (path, budget) = (TxnPath([.txn(request)]), budget)
+        return path.advance(in: self, budget: &budget) ? path.operations : nil
     }
 }

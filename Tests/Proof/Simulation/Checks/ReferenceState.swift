@@ -79,7 +79,7 @@ final class ReferenceState {
     func importKeys(of history: EtcdHistory) {
         let index = history.lastIndex
         let view = V3View(keys: history.keys(at: index), users: UserTable(), skipsThrough: index)
-        state.importEtcdData(view, missed: [])
+        state.importEtcdData(view)
         firstCommonIndex = .max
     }
 

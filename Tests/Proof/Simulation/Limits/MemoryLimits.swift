@@ -35,6 +35,7 @@ final class MemoryLimits: Workload {
     private static let connection: UInt32 = 1 << 24
     /// So small that the history of a full member has a few dozen events.
     private static let limitBytes = 1_000_000
+    private static let directories = String(repeating: "/d", count: 400)
     private static let interval = 50 * Simulation.millisecond
     /// A report takes two heartbeats, and one more for a member that has just connected.
     private static let reportTime = 600 * Simulation.millisecond
@@ -66,6 +67,7 @@ final class MemoryLimits: Workload {
         host.advance()
         engine.memoryMeasured(
             MemoryUse(limitBytes: Self.limitBytes, usedBytes: bytes, residentBytes: bytes))
+        if engine.state.lacksKeys { simulator.coverage.count(.keysDropped) }
         let facts = Phase.Facts(
             incarnation: host.incarnation, percent: percent, leader: engine.leader,
             term: engine.term)
@@ -86,8 +88,10 @@ final class MemoryLimits: Workload {
         ])
         let number =
             write == .addition ? Int(lastRequest) : simulator.clientRandom.below(Int(lastRequest))
-        var request = Request(
-            method: write == .deletion ? .delete : .put, path: Array("/1/growing/\(number)".utf8))
+        // Before its report arrives, a member can get an entry that it has no room for.
+        let isCostly = write == .addition && phases.values.contains { $0.facts.percent > 85 }
+        let path = "/1/growing/\(number)" + (isCostly ? Self.directories : "")
+        var request = Request(method: write == .deletion ? .delete : .put, path: Array(path.utf8))
         if write == .replacement { request.previousExists = true }
         let full =
             write == .deletion ? nil : member(above: write == .addition ? 75 : 85, knownTo: host)

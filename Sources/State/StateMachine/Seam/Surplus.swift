@@ -1,0 +1,95 @@
+import Platform
+package import RaftModel
+import V3Model
+import V3Store
+
+/// The memory of an entry that its size does not show. A few bytes can delete all keys, copy a
+/// large value, or imply a thousand directories.
+package struct Surplus: Equatable, Sendable {
+    /// For values that it copies, and for directories.
+    var addedBytes = 0
+    /// See `CommandCost.deletedCount`.
+    var deletedCount = 0
+    /// The keys that it deletes, without the margin of `deletedCount`.
+    var eventCount = 0
+    /// The puts that keep the value of their key.
+    var copyCount = 0
+
+    static let peakBytesPerKey = MemoryCost.deletion - MemoryCost.ordering
+
+    /// It takes this much while no reader keeps the old keys, as in a replay.
+    var leastBytes: Int { addedBytes + eventCount * MemoryCost.change }
+    var peakBytes: Int { addedBytes + deletedCount * Self.peakBytesPerKey }
+}
+
+extension Surplus {
+    init(_ command: V3Command, in store: RevisionStore) {
+        let cost = CommandCost(command, in: store)
+        var eventCount = cost.deletedCount
+        if case .leaseRevoke(let lease) = command {
+            eventCount = store.view.keyCount(ofLease: lease.id)
+        }
+        self.init(
+            addedBytes: cost.copiedBytes, deletedCount: cost.deletedCount,
+            eventCount: eventCount, copyCount: cost.copyCount)
+    }
+
+    /// Returns nil if the size of its entry covers the request. Directories that exist count, too.
+    @inline(__always)
+    init?(_ request: RequestView, entryBytes: Int) {
+        let coveredCount = entryBytes * MemoryCeiling.growthMax / MemberState.nodeBytes + 2
+        guard request.path.count / 2 > coveredCount, request.mayAddKeys,
+            case let count = request.depth - coveredCount, count > 0
+        else { return nil }
+        self.init(addedBytes: count * MemberState.nodeBytes)
+    }
+}
+
+extension V3State {
+    /// A smaller surplus is not worth running the checks of its command twice.
+    private static let uncheckedBytesMax = 64 << 10
+    /// The compares get as much time as a few turns.
+    private static let compareBudget = 20_000
+
+    /// Returns what is left of `surplus` after the entry's rights and compares.
+    func narrow(_ surplus: Surplus, of entry: V3Entry) -> Surplus {
+        guard surplus.peakBytes > Self.uncheckedBytesMax else { return surplus }
+        let keys = store.view
+        do {
+            // In a shared log, etcd's release decides on the rights.
+            if mode.isOwn {
+                try users.authorize(entry.command, by: entry.header.caller, leases: keys.firstKey)
+            }
+        } catch {
+            return Surplus()
+        }
+        guard case .txn(let request) = entry.command,
+            let operations = keys.operations(of: request, budget: Self.compareBudget)
+        else { return surplus }
+        return Surplus(.txn(TxnRequest(success: operations)), in: store)
+    }
+}
+
+extension MemberState {
+    /// The most that the deletions of this state's keys take while no reader keeps the old ones.
+    package var deletionBytesMax: Int { v3.store.keyCount * MemoryCost.change }
+
+    /// Returns the most `Surplus.addedBytes` of the next entries. It decodes them.
+    package func addedBytesMax(of entries: [Entry]) -> Int {
+        // An earlier entry can have replaced the value that a later one copies.
+        let largestBytes = entries.lazy.map(\.data.count).max() ?? 0
+        return entries.lazy.compactMap(surplus).reduce(0) {
+            $0 + $1.addedBytes + $1.copyCount * largestBytes
+        }
+    }
+
+    private func surplus(of entry: Entry) -> Surplus? {
+        guard entry.kind == .normal else { return nil }
+        guard LogCommand(entry.data) != .v3 else {
+            return (try? V3Entry.decode(entry.data)).map { Surplus($0.command, in: v3.store) }
+        }
+        return entry.data.withUnsafeBytes { bytes in
+            (try? RequestView.decode(bytes)).flatMap { Surplus($0, entryBytes: bytes.count) }
+        }
+    }
+}
