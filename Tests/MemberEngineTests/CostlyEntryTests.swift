@@ -96,6 +96,25 @@ import V3Store
         #expect(cluster.value(of: paths[19], on: follower) == "v")
     }
 
+    /// The member that admits them can still have the key's earlier, small value.
+    @Test func refreshesOfALargeValueWaitForTheNextMeasurement() {
+        _ = cluster.put("/k", String(repeating: "v", count: 100_000), on: leader)
+        cluster.tick()
+        let before = cluster[follower].state.storeIndex
+        measure(percent: 60, on: follower)
+        var request = Request(method: .put, path: Array("/1/k".utf8))
+        request.refresh = true
+        for _ in 0..<60 {
+            let ticket = cluster.nextTicket()
+            request.withView { cluster[leader].propose(Proposal(.v2($0)), ticket: ticket) }
+        }
+        cluster.tick(times: 3)
+        #expect(cluster[follower].state.storeIndex == before + 36)
+        measure(percent: 60, on: follower)
+        cluster.tick(times: 3)
+        #expect(cluster[follower].state.storeIndex == before + 60)
+    }
+
     @Test func aBranchThatIsNotTakenNeedsNoMemory() {
         measure(percent: 99, on: follower)
         let isNew = Compare(key: [1], operand: .version(0))

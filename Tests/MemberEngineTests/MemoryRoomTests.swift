@@ -80,6 +80,61 @@ import V3Store
             ])
     }
 
+    /// Returns whether each of these refreshes is applied.
+    private func refresh(
+        _ paths: [String], on i: Int, _ cluster: EngineCluster,
+        _ change: (inout Request) -> Void = { _ in }
+    ) -> [Bool] {
+        let tickets = paths.map { path in
+            var request = Request(method: .put, path: Array("/1\(path)".utf8))
+            request.refresh = true
+            change(&request)
+            let ticket = cluster.nextTicket()
+            request.withView {
+                cluster[i].propose(Proposal(.v2($0), timeToLive: 1 << 50), ticket: ticket)
+            }
+            return ticket
+        }
+        cluster.settle()
+        return tickets.map { cluster.answer($0, on: i)?.isApplied == true }
+    }
+
+    @Test(arguments: [true, false]) func aRefreshThatCreatesItsKeyCounts(isPost: Bool) throws {
+        let (cluster, leader) = try EngineCluster.started()
+        measure(percent: 55, on: leader, cluster)
+        let paths = (0..<5).map { "/\($0)" + String(repeating: "/d", count: 1000) }
+        let found = refresh(paths, on: leader, cluster) {
+            if isPost { $0.method = .post } else { $0.previousExists = false }
+        }
+        #expect(found == [true, true, true, false, false])
+    }
+
+    @Test func aFirstTTLNeedsMemory() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        for path in ["/a", "/b"] { _ = cluster.put(path, "v", on: leader) }
+        cluster.settle()
+        measure(percent: 80, on: leader, cluster)
+        #expect(refresh(["/a"], on: leader, cluster) == [true])
+        measure(percent: 99, on: leader, cluster)
+        #expect(refresh(["/a", "/b"], on: leader, cluster) == [true, false])
+    }
+
+    @Test func aRefreshCountsItsCopyBesideASnapshot() throws {
+        let (cluster, leader) = try EngineCluster.started(size: 1)
+        _ = cluster.put("/small", "v", on: leader)
+        _ = cluster.put("/large", String(repeating: "v", count: 4000), on: leader)
+        cluster.settle()
+        let paths = ["/small", "/large"]
+        #expect(refresh(paths, on: leader, cluster) == [true, true])
+        measure(percent: 95, on: leader, cluster)
+        #expect(refresh(paths, on: leader, cluster) == [true, true])
+        cluster.keepsSnapshots = false
+        cluster[leader].wantSnapshot(always: true)
+        cluster.tick()
+        try #require(cluster.members[leader].unsavedIndex != nil)
+        #expect(refresh(paths, on: leader, cluster) == [true, false])
+    }
+
     @Test func manySmallKeysLeaveRoomForTheirDeletion() throws {
         let (cluster, leader) = try EngineCluster.withV3(size: 1)
         cluster.run(.puts(0..<20_000), on: leader)

@@ -387,7 +387,10 @@ extension Engine {
             return refuse(ticket, refusal)
         }
         let demand: MemoryDemand?
-        do throws(Refusal) { demand = try memory.judge(proposal, in: state, &proposals) } catch {
+        do throws(Refusal) {
+            demand = try memory.judge(
+                proposal, in: state, isSaving: snapshotDebt != nil, &proposals)
+        } catch {
             return refuseWrite(ticket, error)
         }
         assert(!proposal.isV3 || state.usesV3, "its API switches v3 on first")

@@ -187,7 +187,7 @@ package final class MemberState {
             if command.method == .sync {
                 return applySync(view, term: entry.term, monotonic: monotonic)
             }
-            if allowance != nil, let surplus = Surplus(view, entryBytes: bytes.count),
+            if allowance != nil, let surplus = surplus(of: view, entryBytes: bytes.count),
                 allowance?.take(surplus) == false
             {
                 return .lacksMemory(surplus)

@@ -100,6 +100,17 @@ import V3Model
         }
     }
 
+    @Test func tidyingCountsTheKeysThatItCopies() throws {
+        let (store, name) = (RevisionStore(), String(repeating: "k", count: 128 << 10))
+        let value = String(repeating: "v", count: 64)
+        for number in 0..<100 { try store.run(.put(put("\(name)\(number)", value))) }
+        try store.run(.deleteRange(deletion("k", to: "l")))
+        try store.compact(at: store.view.revision)
+        var budget = 1000
+        store.tidy(budget: &budget)
+        #expect(store.needsTidying)
+    }
+
     /// This is the usual way out of NOSPACE.
     @Test func aCompactionAtTheRevisionOfADeletionFreesTheDeletedValues() throws {
         let store = try filledStore()

@@ -81,14 +81,16 @@ package struct MemoryHealth {
     /// Returns the demand of a client's command, which is nil without a limit. `admitted` must
     /// follow if it is proposed.
     ///
-    /// - Parameter proposals: stay as they are. The caller would copy them for a plain parameter.
+    /// - Parameters:
+    ///   - isSaving: whether a snapshot is being saved.
+    ///   - proposals: stay as they are. The caller would copy them for a plain parameter.
     mutating func judge(
-        _ proposal: Proposal, in state: MemberState, _ proposals: inout Proposals
+        _ proposal: Proposal, in state: MemberState, isSaving: Bool, _ proposals: inout Proposals
     ) throws(Refusal) -> MemoryDemand? {
         if let refusal = refusalByLevel(of: proposal, in: state) { throw refusal }
         guard let use else { return nil }
         room.update(proposals)
-        let demand = state.demand(of: proposal)
+        let demand = state.demand(of: proposal, isSaving: isSaving)
         let refusal = room.refusal(
             of: demand, use, reservedBytes: reservedBytes,
             voterCount: max(1, state.membership.members.count)

@@ -122,7 +122,7 @@ package struct MemoryEstimate: Sendable {
     private mutating func add(_ request: RequestView, at index: UInt64) {
         let path = Array(request.path)
         switch request.method {
-        case .put where request.refresh != true, .post:
+        case .put where request.mayAddKeys, .post:
             let name = request.method == .post ? path + "/\(index)".utf8 : path
             addParents(of: name)
             addNode(name, valueBytes: request.value.count, expiration: request.expiration)

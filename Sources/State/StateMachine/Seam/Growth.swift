@@ -7,7 +7,8 @@ import V3Store
 package enum Growth: Sendable {
     /// It deletes or refreshes a key, or changes users and roles, which a deletion may depend on.
     case none
-    /// It replaces a value by one that is no larger. A snapshot in progress keeps the old one.
+    /// It replaces a value by one that is no larger, or gives a key its first TTL. A snapshot in
+    /// progress keeps the old value.
     case replacement
     /// It adds a key, or makes a value larger.
     case addition
@@ -27,7 +28,10 @@ enum SpaceNeed {
 extension MemberState {
     /// Judges by the present state, which earlier commands can still change.
     package func growth(by proposal: Proposal) -> Growth {
-        guard proposal.isV3 else { return proposal.withV2Request(growth) ?? Growth.none }
+        guard proposal.isV3 else {
+            let hasTTL = proposal.timeToLive != nil
+            return proposal.withV2Request { growth(by: $0, hasTTL: hasTTL) } ?? Growth.none
+        }
         return !needsSpace(proposal) ? .none : needsRevision ? .replacement : .addition
     }
 
@@ -44,7 +48,7 @@ extension MemberState {
             ? !CompactionMark.hasRoom(in: v3.store) : proposal.spaceNeed == .always
     }
 
-    private func growth(by request: RequestView) -> Growth {
+    private func growth(by request: RequestView, hasTTL: Bool) -> Growth {
         guard request.method == .put || request.method == .post,
             !request.path.isOutsideClientNamespace
         else { return .none }
@@ -55,7 +59,7 @@ extension MemberState {
             let needsKey = request.previousExists ?? (isCompared || request.refresh == true)
             return needsKey ? .replacement : .addition
         }
-        if request.refresh == true { return .none }
+        if request.refresh == true { return hasTTL && node.expiration == 0 ? .replacement : .none }
         return request.value.count <= node.valueBytesCount ? .replacement : .addition
     }
 }

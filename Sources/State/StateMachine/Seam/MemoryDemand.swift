@@ -20,7 +20,7 @@ extension MemberState {
     /// The memory of a file or directory of v2, with its event.
     static let nodeBytes = 256
     /// A response that repeats a smaller value is like any other.
-    private static let repeatedBytesMin = 4 << 10
+    static let repeatedBytesMin = 4 << 10
     /// The deadline of a lease, which only the leader keeps, in tables that double when they grow.
     private static let deadlineBytes = 128
 
@@ -35,10 +35,16 @@ extension MemberState {
         max(0, v3.store.keyCount - v3.store.view.eventCount) * MemoryCost.ordering
     }
 
-    package func demand(of proposal: Proposal) -> MemoryDemand {
+    /// - Parameter isSaving: whether a snapshot keeps the values that are replaced.
+    package func demand(of proposal: Proposal, isSaving: Bool) -> MemoryDemand {
         if let bytes = proposal.fixedBytes { return MemoryDemand(bytes: bytes) }
         switch proposal.v3Command() {
-        case nil: return MemoryDemand(bytes: proposal.withV2Request(bytes) ?? 0)
+        case nil:
+            let hasTTL = proposal.timeToLive != nil
+            let bytes = proposal.withV2Request {
+                self.bytes(for: $0, hasTTL: hasTTL, isSaving: isSaving)
+            }
+            return MemoryDemand(bytes: bytes ?? 0)
         case .auth(let command)?:
             return MemoryDemand(bytes: command.isAddition ? 4 * proposal.v3BytesCount : 0)
         case let command?:
@@ -48,13 +54,24 @@ extension MemberState {
         }
     }
 
-    private func bytes(for request: RequestView) -> Int {
+    /// Returns the node whose value a refresh, or the error of a comparison, would copy.
+    @inline(__always)
+    func repeatedNode(of request: RequestView) -> Node? {
+        guard request.refresh == true || !request.previousValue.isEmpty else { return nil }
+        return try? v2Store.tree.node(at: request.path)
+    }
+
+    private func bytes(for request: RequestView, hasTTL: Bool, isSaving: Bool) -> Int {
         var bytes = 0
-        if request.refresh == true || !request.previousValue.isEmpty,
-            let size = try? v2Store.tree.node(at: request.path).valueBytesCount,
-            size > Self.repeatedBytesMin
-        {
-            bytes = 3 * size
+        let isRefresh = request.refresh == true
+        if let node = repeatedNode(of: request) {
+            let size = node.valueBytesCount
+            if size > Self.repeatedBytesMin { bytes += 3 * size }
+            // A refresh copies the value, and a first TTL adds the path to an index.
+            if isRefresh, isSaving, size > Self.nodeBytes { bytes += size }
+            if isRefresh, hasTTL, node.expiration == 0 {
+                bytes += request.path.count + Self.nodeBytes
+            }
         }
         guard request.mayAddKeys else { return bytes }
         return bytes + request.value.count + 2 * request.path.count + request.depth * Self.nodeBytes
@@ -62,7 +79,11 @@ extension MemberState {
 }
 
 extension RequestView {
-    var mayAddKeys: Bool { (method == .put || method == .post) && refresh != true }
+    /// A request that creates its key ignores `refresh`.
+    var mayAddKeys: Bool {
+        method == .post || (method == .put && (refresh != true || previousExists == false))
+    }
+
     var depth: Int { path.count { $0 == UInt8(ascii: "/") } }
 }
 

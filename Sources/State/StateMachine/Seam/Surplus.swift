@@ -1,5 +1,6 @@
 import Platform
 package import RaftModel
+import V2Store
 import V3Model
 import V3Store
 
@@ -32,16 +33,6 @@ extension Surplus {
         self.init(
             addedBytes: cost.copiedBytes, deletedCount: cost.deletedCount,
             eventCount: eventCount, copyCount: cost.copyCount)
-    }
-
-    /// Returns nil if the size of its entry covers the request. Directories that exist count, too.
-    @inline(__always)
-    init?(_ request: RequestView, entryBytes: Int) {
-        let coveredCount = entryBytes * MemoryCeiling.growthMax / MemberState.nodeBytes + 2
-        guard request.path.count / 2 > coveredCount, request.mayAddKeys,
-            case let count = request.depth - coveredCount, count > 0
-        else { return nil }
-        self.init(addedBytes: count * MemberState.nodeBytes)
     }
 }
 
@@ -83,13 +74,25 @@ extension MemberState {
         }
     }
 
+    /// Returns nil if the size of its entry covers the request. Directories that exist count, too.
+    @inline(__always)
+    func surplus(of request: RequestView, entryBytes: Int) -> Surplus? {
+        var bytes = repeatedNode(of: request)?.valueBytesCount ?? 0
+        if bytes <= Self.repeatedBytesMin { bytes = 0 }
+        let coveredCount = entryBytes * MemoryCeiling.growthMax / Self.nodeBytes + 2
+        if request.path.count / 2 > coveredCount, request.mayAddKeys {
+            bytes += max(0, request.depth - coveredCount) * Self.nodeBytes
+        }
+        return bytes > 0 ? Surplus(addedBytes: bytes) : nil
+    }
+
     private func surplus(of entry: Entry) -> Surplus? {
         guard entry.kind == .normal else { return nil }
         guard LogCommand(entry.data) != .v3 else {
             return (try? V3Entry.decode(entry.data)).map { Surplus($0.command, in: v3.store) }
         }
         return entry.data.withUnsafeBytes { bytes in
-            (try? RequestView.decode(bytes)).flatMap { Surplus($0, entryBytes: bytes.count) }
+            (try? RequestView.decode(bytes)).flatMap { surplus(of: $0, entryBytes: bytes.count) }
         }
     }
 }

@@ -109,8 +109,8 @@ struct History {
         return sum
     }
 
-    /// Tidies a part of one chunk, and returns the number of changes in it. It passes each deletion
-    /// that the compaction has reached to `forget`, with its position.
+    /// Tidies a part of one chunk, and returns the work, which is at least the number of its changes.
+    /// It passes each deletion that the compaction has reached to `forget`, with its position.
     mutating func tidy(forget: (KeyValue, Int) -> Void) -> Int {
         if freed < min(swept, start) {
             let positions = freed..<min(swept, start, ChunkedLog.chunkEnd(after: freed))
@@ -120,12 +120,16 @@ struct History {
         }
         let positions = swept..<min(afterCompacted, ChunkedLog.chunkEnd(after: swept))
         guard !positions.isEmpty else { return 0 }
+        // A deletion can get a copy of its key.
+        var keyBytes = 0
         for position in positions {
             let change = log[position]
-            if change.isDeletion { forget(change.kv, position) }
+            guard change.isDeletion else { continue }
+            forget(change.kv, position)
+            keyBytes += change.kv.keyBounds.count
         }
         if positions.upperBound > start { log.modify(positions) { $0.dropReplaced() } }
         swept = positions.upperBound
-        return positions.count
+        return positions.count + keyBytes / Step.workBytes
     }
 }
