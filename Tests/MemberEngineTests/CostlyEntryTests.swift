@@ -56,6 +56,24 @@ import V3Store
         #expect(!cluster[follower].memory.isTooSmall)
     }
 
+    @Test func theSnapshotWaitsUntilTheDroppedKeysAreFree() throws {
+        let value = [UInt8](repeating: 1, count: 1_000_000)
+        for key in 2...4 as ClosedRange<UInt8> {
+            cluster.run(.put(PutRequest(key: [key], value: value)), on: leader)
+        }
+        measure(percent: 93, on: follower)
+        cluster.run(Self.deletion, on: leader)
+        let hasDropped = {
+            measure(percent: 93, on: follower)
+            return cluster[follower].state.lacksKeys
+        }
+        try #require(cluster.tick(until: hasDropped))
+        cluster.tick(times: 10)
+        #expect(cluster.members[follower].installedCount == 0)
+        measure(percent: 10, on: follower)
+        #expect(cluster.tick(until: { cluster.members[follower].installedCount == 1 }))
+    }
+
     @Test func smallDeletionsGoOnAtAnyUse() {
         for i in 0..<3 { measure(percent: 99, on: i) }
         let ends = ["k10", "k19"].map { Array($0.utf8) }

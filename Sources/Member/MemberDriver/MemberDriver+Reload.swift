@@ -35,6 +35,7 @@ extension MemberDriver {
             advance()
             needsTurn()
         }
+        if !engine.state.lacksKeys { usedMaxAfterDrop = usedBytesWithoutKeys }
         engine.memoryMeasured(use)
         files.incoming.setRoom(bytes: engine.roomForSnapshot, below: ceiling())
     }
@@ -66,7 +67,10 @@ extension MemberDriver {
             the leader's snapshot at index \(metadata.index) does not fit beside this member's \
             keys: they are freed first, and reads wait until it is loaded
             """)
-        let usedMax = usedBytesWithoutKeys.map { $0 + (message.snapshot?.data.count ?? 0) }
+        // Keys that the engine has dropped by itself are freed only after a while.
+        let bytes = engine.state.lacksKeys ? usedMaxAfterDrop : usedBytesWithoutKeys
+        let usedMax = bytes.map { $0 + (message.snapshot?.data.count ?? 0) }
+        usedMaxAfterDrop = nil
         let old = HandedOver(engine.dropKeys(for: message))
         files.incoming.setRoom(bytes: 0, below: ceiling())
         // This member's own snapshot keeps the keys, too. The job waits for it.

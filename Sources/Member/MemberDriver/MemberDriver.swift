@@ -59,6 +59,8 @@ package final class MemberDriver<IO: MemberIO> {
     var volume = VolumeWatch()
     /// Counts the snapshots of etcd leaders, to recognize the latest.
     var importCount = 0
+    /// `usedBytesWithoutKeys` at the last measurement with keys.
+    var usedMaxAfterDrop: Int?
     var unannouncedSince: Int64?
 
     // MARK: Peers
