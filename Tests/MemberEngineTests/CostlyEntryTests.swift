@@ -133,6 +133,38 @@ import V3Store
         #expect(cluster[follower].state.storeIndex == before + 60)
     }
 
+    @Test func aRefreshAndADeletionByValueGoOnAtAnyUse() {
+        let (small, large) = (
+            String(repeating: "v", count: 5000), String(repeating: "v", count: 200_000)
+        )
+        for (path, value) in [("/a", small), ("/b", large)] {
+            _ = cluster.put(path, value, on: leader)
+        }
+        cluster.tick()
+        measure(percent: 99, on: follower)
+        var refresh = Request(method: .put, path: Array("/1/a".utf8))
+        var deletion = Request(method: .delete, path: Array("/1/b".utf8))
+        (refresh.refresh, deletion.previousValue) = (true, Array(large.utf8))
+        for request in [refresh, deletion] {
+            let ticket = cluster.nextTicket()
+            request.withView { cluster[leader].propose(Proposal(.v2($0)), ticket: ticket) }
+        }
+        cluster.tick(times: 3)
+        #expect(cluster.value(of: "/b", on: follower) == nil)
+    }
+
+    @Test func aDeletionWithoutRightsNeedsNoMemory() throws {
+        let commands: [AuthCommand] = [
+            .userAdd(.init(name: "root", options: .init(noPassword: true))),
+            .userGrantRole(.init(user: "root", role: "root")), .enable,
+        ]
+        for command in commands { _ = try cluster.run(.auth(command), on: leader)?.get() }
+        measure(percent: 99, on: follower)
+        #expect(cluster.run(Self.deletion, on: leader) == .failure(.userNameEmpty))
+        cluster.tick()
+        #expect(cluster[follower].appliedIndex == cluster[leader].appliedIndex)
+    }
+
     @Test func aBranchThatIsNotTakenNeedsNoMemory() {
         measure(percent: 99, on: follower)
         let isNew = Compare(key: [1], operand: .version(0))

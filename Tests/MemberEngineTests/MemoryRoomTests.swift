@@ -119,6 +119,15 @@ import V3Store
         #expect(refresh(["/a", "/b"], on: leader, cluster) == [true, false])
     }
 
+    @Test func firstTTLsInFlightCountWithTheirPaths() throws {
+        let (cluster, leader) = try EngineCluster.started()
+        let paths = (0..<3).map { "/\($0)" + String(repeating: "k", count: 15_000) }
+        for path in paths { _ = cluster.put(path, "v", on: leader) }
+        cluster.settle()
+        measure(percent: 84, on: leader, cluster)
+        #expect(refresh(paths, on: leader, cluster) == [true, true, false])
+    }
+
     @Test func aRefreshCountsItsCopyBesideASnapshot() throws {
         let (cluster, leader) = try EngineCluster.started(size: 1)
         _ = cluster.put("/small", "v", on: leader)

@@ -844,7 +844,7 @@ extension Engine {
     }
 
     private func renewAllowance(_ use: MemoryUse?) {
-        // A member that campaigns has to apply the changes of members first.
+        // An election can depend on the entry: a candidate applies changes of members first.
         let isElecting = leader == .none && !costlyEntry.isOverdue(now: now)
         let canStayBehind = memory.fullMembers.isEmpty && (isLeader || isKvd(leader) || isElecting)
         var allowance = costlyEntry.measured(use, canStayBehind: canStayBehind)
@@ -859,8 +859,8 @@ extension Engine {
     private func yieldForMemory() -> Bool {
         let voters = ([raft.successor].compactMap { $0 } + membership.ids).filter { $0 != memberID }
         let full = memory.fullMembers
-        while let heir = costlyEntry.nextHeir(among: voters.filter { !full.contains($0) } + voters)
-        {
+        let heirs = voters.filter { !full.contains($0) } + voters
+        while let heir = costlyEntry.nextHeir(among: heirs, now: now) {
             guard (try? handOverLeadership(to: heir)) != nil else { continue }
             log.warning("this member lacks the memory for an entry: it asks \(heir) to lead")
             return true

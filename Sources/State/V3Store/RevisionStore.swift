@@ -131,7 +131,7 @@ package final class RevisionStore {
     package var needsTidying: Bool { pending == nil && view.space.history.needsTidying }
 
     /// Frees what compactions have dropped, which no read, size or hash can notice. `budget` counts
-    /// changes, each of which takes up to a microsecond. A call may overdraw it by 31.
+    /// changes, each of which takes up to a microsecond. A call may overdraw it by one chunk.
     package func tidy(budget: inout Int) { view.space.tidy(budget: &budget) }
 }
 

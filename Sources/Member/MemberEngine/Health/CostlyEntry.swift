@@ -23,6 +23,7 @@ struct CostlyEntry {
     private var waitsSince: Int64 = 0
     /// The voters that were offered the leadership for this entry, or for one shortly before.
     private var offered: [MemberID] = []
+    private var offeredAt: Int64 = 0
     private let electionTimeout: Int64
 
     init(_ configuration: EngineConfiguration) {
@@ -31,13 +32,13 @@ struct CostlyEntry {
 
     var waits: Bool { awaited != nil }
 
-    /// Whether the last entry began to wait longer ago than an election takes.
-    func isOverdue(now: Int64) -> Bool { now - waitsSince >= 2 * electionTimeout }
+    /// Whether the entry has waited longer than an election takes.
+    func isOverdue(now: Int64) -> Bool { waits && now - waitsSince >= 2 * electionTimeout }
 
     mutating func wait(for surplus: Surplus, at index: UInt64, now: Int64) {
         awaited = surplus
         guard index != self.index else { return }
-        if now - waitsSince > 10 * electionTimeout { offered = [] }
+        if now - offeredAt > 10 * electionTimeout { offered = [] }
         (self.index, waitsSince) = (index, now)
     }
 
@@ -55,9 +56,10 @@ struct CostlyEntry {
     }
 
     /// Returns each of `voters` once, so that leaders do not pass an entry around for good.
-    mutating func nextHeir(among voters: [MemberID]) -> MemberID? {
+    mutating func nextHeir(among voters: [MemberID], now: Int64) -> MemberID? {
         guard let heir = voters.first(where: { !offered.contains($0) }) else { return nil }
         offered.append(heir)
+        offeredAt = now
         return heir
     }
 

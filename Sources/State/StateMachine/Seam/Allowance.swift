@@ -1,6 +1,6 @@
 /// The `Surplus` that entries may still take.
 package struct Allowance: Sendable {
-    /// The room for an entry that adds, and for one that deletes. Each entry uses up both.
+    /// The room for an entry that adds, and for one that deletes or refreshes. Each uses up both.
     private var additionBytes = 0
     private var deletionBytes = 0
     private var countsPeak = false
@@ -22,8 +22,9 @@ package struct Allowance: Sendable {
     }
 
     package func covers(_ surplus: Surplus) -> Bool {
-        surplus.addedBytes <= additionBytes
-            && (surplus.deletedCount == 0 || bytes(of: surplus) <= deletionBytes)
+        let onlyAdds = surplus.deletedCount == 0 && surplus.repeatedBytes == 0
+        return surplus.addedBytes <= additionBytes
+            && (onlyAdds || bytes(of: surplus) <= deletionBytes)
     }
 
     /// Returns false, and takes nothing, if it does not cover `surplus`.

@@ -7,8 +7,10 @@ import V3Store
 /// The memory of an entry that its size does not show. A few bytes can delete all keys, copy a
 /// large value, or imply a thousand directories.
 package struct Surplus: Equatable, Sendable {
-    /// For values that it copies, and for directories.
+    /// For values that it copies into the store, and for directories.
     var addedBytes = 0
+    /// For the copy of a v2 value, which stays only while a response or a snapshot needs it.
+    var repeatedBytes = 0
     /// See `CommandCost.deletedCount`.
     var deletedCount = 0
     /// The keys that it deletes, without the margin of `deletedCount`.
@@ -19,8 +21,8 @@ package struct Surplus: Equatable, Sendable {
     static let peakBytesPerKey = MemoryCost.deletion - MemoryCost.ordering
 
     /// It takes this much while no reader keeps the old keys, as in a replay.
-    var leastBytes: Int { addedBytes + eventCount * MemoryCost.change }
-    var peakBytes: Int { addedBytes + deletedCount * Self.peakBytesPerKey }
+    var leastBytes: Int { addedBytes + repeatedBytes + eventCount * MemoryCost.change }
+    var peakBytes: Int { addedBytes + repeatedBytes + deletedCount * Self.peakBytesPerKey }
 }
 
 extension Surplus {
@@ -65,25 +67,28 @@ extension MemberState {
     /// The most that the deletions of this state's keys take while no reader keeps the old ones.
     package var deletionBytesMax: Int { v3.store.keyCount * MemoryCost.change }
 
-    /// Returns the most `Surplus.addedBytes` of the next entries. It decodes them.
+    /// Returns the most surplus of the next entries, without deletions. It decodes them.
     package func addedBytesMax(of entries: [Entry]) -> Int {
         // An earlier entry can have replaced the value that a later one copies.
         let largestBytes = entries.lazy.map(\.data.count).max() ?? 0
         return entries.lazy.compactMap(surplus).reduce(0) {
-            $0 + $1.addedBytes + $1.copyCount * largestBytes
+            $0 + $1.addedBytes + $1.repeatedBytes + $1.copyCount * largestBytes
         }
     }
 
     /// Returns nil if the size of its entry covers the request. Directories that exist count, too.
     @inline(__always)
     func surplus(of request: RequestView, entryBytes: Int) -> Surplus? {
-        var bytes = repeatedNode(of: request)?.valueBytesCount ?? 0
-        if bytes <= Self.repeatedBytesMin { bytes = 0 }
+        var surplus = Surplus()
+        let valueBytes = repeatedNode(of: request)?.valueBytesCount ?? 0
+        if valueBytes > max(Self.repeatedBytesMin, entryBytes) {
+            surplus.repeatedBytes = valueBytes
+        }
         let coveredCount = entryBytes * MemoryCeiling.growthMax / Self.nodeBytes + 2
         if request.path.count / 2 > coveredCount, request.mayAddKeys {
-            bytes += max(0, request.depth - coveredCount) * Self.nodeBytes
+            surplus.addedBytes = max(0, request.depth - coveredCount) * Self.nodeBytes
         }
-        return bytes > 0 ? Surplus(addedBytes: bytes) : nil
+        return surplus.leastBytes > 0 ? surplus : nil
     }
 
     private func surplus(of entry: Entry) -> Surplus? {

@@ -109,7 +109,7 @@ struct History {
         return sum
     }
 
-    /// Tidies a part of one chunk, and returns the work, which is at least the number of its changes.
+    /// Tidies a part of one chunk, and returns the work: at least the number of its changes.
     /// It passes each deletion that the compaction has reached to `forget`, with its position.
     mutating func tidy(forget: (KeyValue, Int) -> Void) -> Int {
         if freed < min(swept, start) {
